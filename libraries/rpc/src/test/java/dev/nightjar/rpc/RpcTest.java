@@ -139,7 +139,9 @@ class RpcTest {
         var _ = rpc.call(WRITE);
         var _ = rpc.call(WRITE);
         assertThat(member.attempts).map(Attempt::token).containsExactly("1", "2", "3", "4", "5", "5");
-        assertThat(member.attempts).filteredOn(attempt -> attempt.time().isZero()).hasSize(4);
+        assertThat(member.attempts)
+                .filteredOn(attempt -> attempt.time().isZero())
+                .hasSize(4);
     }
 
     private static Request request(Request.Kind kind) {

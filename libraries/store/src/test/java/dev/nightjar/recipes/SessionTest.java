@@ -182,7 +182,8 @@ class SessionTest {
     }
 
     static LongStream seeds() {
-        return LongStream.iterate(Long.getLong("nightjar.seed", 1), seed -> seed + 1).limit(Integer.getInteger("nightjar.seeds", 50));
+        return LongStream.iterate(Long.getLong("nightjar.seed", 1), seed -> seed + 1)
+                .limit(Integer.getInteger("nightjar.seeds", 50));
     }
 
     @ParameterizedTest(name = "seed {0}")

@@ -31,7 +31,13 @@ class CheckScriptTest {
 
     @BeforeEach
     void copyScripts() throws IOException {
-        for (String file : List.of("check", ".ci/run", "build-support/find-jdk", "build-support/jobs", "build-support/tools", "build-support/TestSummary.java")) {
+        for (String file : List.of(
+                "check",
+                ".ci/run",
+                "build-support/find-jdk",
+                "build-support/jobs",
+                "build-support/tools",
+                "build-support/TestSummary.java")) {
             Files.createDirectories(home.resolve(file).getParent());
             Files.copy(ROOT.resolve(file), home.resolve(file), StandardCopyOption.COPY_ATTRIBUTES);
         }
@@ -125,7 +131,16 @@ class CheckScriptTest {
     }
 
     private String summarize(String tier) throws Exception {
-        return run(1, JAVA_HOME + "/bin/java", "-XX:TieredStopAtLevel=1", "-Dstatus=0", "-Dsuites=one two", "-Dreports=surefire-reports", "-Dcomplete=" + tier, "build-support/TestSummary.java", "server/core");
+        return run(
+                1,
+                JAVA_HOME + "/bin/java",
+                "-XX:TieredStopAtLevel=1",
+                "-Dstatus=0",
+                "-Dsuites=one two",
+                "-Dreports=surefire-reports",
+                "-Dcomplete=" + tier,
+                "build-support/TestSummary.java",
+                "server/core");
     }
 
     @Test
@@ -197,12 +212,14 @@ class CheckScriptTest {
         Files.writeString(
                 home.resolve("report"), "<testsuite name='a.SomeTest' time='1'>" + testCases + "</testsuite>");
         Files.createDirectories(home.resolve("server/core"));
-        writeScript("mvnw", "cat output\nmkdir -p %1$s\ncp report %1$s/TEST-a.xml\nexit %2$d".formatted(REPORTS, status));
+        writeScript(
+                "mvnw", "cat output\nmkdir -p %1$s\ncp report %1$s/TEST-a.xml\nexit %2$d".formatted(REPORTS, status));
     }
 
     private void writeScript(String name, String commands) throws IOException {
         Files.setPosixFilePermissions(
-                Files.writeString(home.resolve(name), "#!/bin/sh\n" + commands), PosixFilePermissions.fromString("rwxr-xr-x"));
+                Files.writeString(home.resolve(name), "#!/bin/sh\n" + commands),
+                PosixFilePermissions.fromString("rwxr-xr-x"));
     }
 
     private String run(int expectedStatus, String... command) throws Exception {

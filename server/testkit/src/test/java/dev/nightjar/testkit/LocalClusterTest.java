@@ -178,7 +178,8 @@ class LocalClusterTest {
 
     @Test
     void new_member_that_cannot_bind_its_client_port_does_not_join() throws Exception {
-        try (LocalCluster cluster = LocalCluster.start(TestSettings.stableLeader(3).with("strict-reconfig-check", "false"));
+        try (LocalCluster cluster =
+                        LocalCluster.start(TestSettings.stableLeader(3).with("strict-reconfig-check", "false"));
                 TextClient client = new TextClient(cluster.member(0))) {
             MemberPorts ports = MemberPorts.free();
             client.add(ports.peerUrl());
@@ -212,7 +213,8 @@ class LocalClusterTest {
 
     @Test
     void last_member_serves_after_two_of_three_are_removed_in_quick_succession() throws Exception {
-        try (LocalCluster cluster = LocalCluster.start(TestSettings.stableLeader(3).with("strict-reconfig-check", "false"))) {
+        try (LocalCluster cluster =
+                LocalCluster.start(TestSettings.stableLeader(3).with("strict-reconfig-check", "false"))) {
             int leader = cluster.leader();
             try (TextClient client = new TextClient(cluster.member(leader))) {
                 client.remove(cluster.member((leader + 1) % 3));

@@ -89,7 +89,13 @@ public final class MemberConnection implements CallTransport {
      */
     public MemberConnection(
             Endpoint endpoint, InetAddress address, Settings settings, CallbackThreads threads, Runnable onTrouble) {
-        this(endpoint, address, settings.credentials(), nettyChannels(endpoint, address, settings, threads), threads, onTrouble);
+        this(
+                endpoint,
+                address,
+                settings.credentials(),
+                nettyChannels(endpoint, address, settings, threads),
+                threads,
+                onTrouble);
     }
 
     MemberConnection(

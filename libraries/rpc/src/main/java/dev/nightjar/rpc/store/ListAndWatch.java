@@ -258,7 +258,8 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
             listener.run();
         }
         wasHolding = holding;
-        long remainingNanos = subscription.bookmarkInterval().toNanos() - (rpc.scheduler().nanoTime() - lastMessageNanos);
+        long remainingNanos =
+                subscription.bookmarkInterval().toNanos() - (rpc.scheduler().nanoTime() - lastMessageNanos);
         boolean due = remainingNanos <= 0;
         if (holding || due) {
             inputs.forEach(Input::requestProgress);

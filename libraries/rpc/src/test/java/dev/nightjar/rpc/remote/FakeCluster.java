@@ -51,15 +51,18 @@ final class FakeCluster implements AutoCloseable {
                 .map(endpoint -> new FakeMember(endpoint, history, list.build()))
                 .toList();
         var _ = clock.repeat(() -> members.forEach(FakeMember::tick), TICK.toNanos());
-        var settings = new MemberConnection.Settings(TlsSource.ofPemFiles(null, null, null), "", Credentials.NONE, _ -> {});
-        var options = new FailoverRouter.Options(ENDPOINTS.subList(0, knownMembers), settings, discovery, FAILOVER_TIMEOUT);
+        var settings =
+                new MemberConnection.Settings(TlsSource.ofPemFiles(null, null, null), "", Credentials.NONE, _ -> {});
+        var options =
+                new FailoverRouter.Options(ENDPOINTS.subList(0, knownMembers), settings, discovery, FAILOVER_TIMEOUT);
         router = new FailoverRouter(options, this::connect, clock.threads(), connectionStates::add);
         store = new RpcStore(new Rpc(router, clock.threads(), REQUEST_TIMEOUT));
     }
 
     private MemberConnection connect(Endpoint endpoint, InetAddress address, Runnable onTrouble) {
         FakeMember member = members.get(ENDPOINTS.indexOf(endpoint));
-        return new MemberConnection(endpoint, address, Credentials.NONE, member::newChannel, clock.threads(), onTrouble);
+        return new MemberConnection(
+                endpoint, address, Credentials.NONE, member::newChannel, clock.threads(), onTrouble);
     }
 
     void setAll(FakeMember.State state) {

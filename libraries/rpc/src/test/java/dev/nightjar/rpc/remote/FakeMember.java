@@ -78,7 +78,10 @@ final class FakeMember {
     }
 
     List<Integer> watchersPerStream() {
-        return calls.stream().filter(FakeCall::isWatch).map(call -> call.watch.size()).toList();
+        return calls.stream()
+                .filter(FakeCall::isWatch)
+                .map(call -> call.watch.size())
+                .toList();
     }
 
     /** The open calls get no further response, while new ones work. */
@@ -110,13 +113,18 @@ final class FakeMember {
 
     private MessageLite respond(String method, byte[] request) {
         return switch (method) {
-            case "etcdserverpb.Cluster/MemberList" -> members.toBuilder().setHeader(header(0)).build();
+            case "etcdserverpb.Cluster/MemberList" ->
+                members.toBuilder().setHeader(header(0)).build();
             case "etcdserverpb.KV/Range" ->
-                history.read(Rpc.parse(RangeRequest.parser(), request)).setHeader(header(history.revision)).build();
+                history.read(Rpc.parse(RangeRequest.parser(), request))
+                        .setHeader(header(history.revision))
+                        .build();
             case "etcdserverpb.KV/Put" -> {
                 PutRequest put = Rpc.parse(PutRequest.parser(), request);
                 history.put(put.getValue(), put.getKey().toStringUtf8());
-                yield PutResponse.newBuilder().setHeader(header(history.revision)).build();
+                yield PutResponse.newBuilder()
+                        .setHeader(header(history.revision))
+                        .build();
             }
             default -> throw Status.UNIMPLEMENTED.asRuntimeException();
         };

@@ -126,7 +126,9 @@ class WatchMultiplexerTest {
 
         slow.setPaused(false);
         assertCatchUp(slow);
-        assertThat(first.openedStreams).as("a blocked stream is not taken for silent").isEqualTo(2);
+        assertThat(first.openedStreams)
+                .as("a blocked stream is not taken for silent")
+                .isEqualTo(2);
         clock.advance(ofSeconds(5));
         assertThat(first.watchersPerStream()).containsExactly(2);
     }

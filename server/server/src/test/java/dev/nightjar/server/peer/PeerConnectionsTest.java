@@ -442,7 +442,8 @@ class PeerConnectionsTest {
 
             Polling.await()
                     .until(() -> log.events().stream()
-                            .anyMatch(event -> String.valueOf(event.getKeyValuePairs()).contains(reason)));
+                            .anyMatch(event ->
+                                    String.valueOf(event.getKeyValuePairs()).contains(reason)));
             assertThat(one.network().isLocalMemberRemoved()).isFalse();
         } finally {
             other.shutdown(Duration.ZERO).join();

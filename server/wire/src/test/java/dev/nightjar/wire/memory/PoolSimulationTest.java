@@ -104,7 +104,10 @@ class PoolSimulationTest {
     void burst_of_connections_to_a_full_server_completes_its_handshakes() {
         simulate(() -> {
             fillWithState(Resource.HEAP, server.between(95, 100));
-            repeat(400, 600, i -> client("user" + i, PROMPT).decidedWithin(30_000).connect(0, _ -> {}));
+            repeat(
+                    400,
+                    600,
+                    i -> client("user" + i, PROMPT).decidedWithin(30_000).connect(0, _ -> {}));
         });
     }
 
@@ -131,9 +134,12 @@ class PoolSimulationTest {
     void slow_handshakes_do_not_evict_each_other_while_their_queue_advances() {
         simulate(() -> {
             fillWithState(Resource.HEAP, 95);
-            repeat(100, 120, i -> client("user" + i, PROMPT)
-                    .withHandshake(i < 10 ? 1500 : server.between(300, 800))
-                    .connect(i, SimulatedConnection::close));
+            repeat(
+                    100,
+                    120,
+                    i -> client("user" + i, PROMPT)
+                            .withHandshake(i < 10 ? 1500 : server.between(300, 800))
+                            .connect(i, SimulatedConnection::close));
         });
     }
 
@@ -150,10 +156,13 @@ class PoolSimulationTest {
     void equal_watchers_are_refused_instead_of_evicting_each_other() {
         simulate(() -> {
             int bytes = server.limitBytes / server.between(8, 40);
-            repeat(40, 60, i -> client("user" + i, PROMPT)
-                    .watching(server.between(bytes, 3 * bytes))
-                    .decidedWithin(500)
-                    .connect(server.between(0, 5000), c -> c.range(0, anySize())));
+            repeat(
+                    40,
+                    60,
+                    i -> client("user" + i, PROMPT)
+                            .watching(server.between(bytes, 3 * bytes))
+                            .decidedWithin(500)
+                            .connect(server.between(0, 5000), c -> c.range(0, anySize())));
         });
     }
 

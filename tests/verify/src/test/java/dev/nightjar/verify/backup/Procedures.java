@@ -4,14 +4,11 @@
  */
 package dev.nightjar.verify.backup;
 
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
-
 import dev.nightjar.verify.driver.Commands;
 import dev.nightjar.verify.driver.EtcdBinaries;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.NightjarProcess;
 import dev.nightjar.verify.driver.Ports;
-import dev.nightjar.verify.driver.SmallDisk;
 import dev.nightjar.verify.driver.ToolCache;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -22,14 +19,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.condition.EnabledOnOs;
-import org.junit.jupiter.api.condition.OS;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Runs operators' procedures, which are shell functions in {@code src/test/resources/procedures}. */
 @Timeout(value = 20, unit = TimeUnit.MINUTES) // the first use of an etcd version builds it

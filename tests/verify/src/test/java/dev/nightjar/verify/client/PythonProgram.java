@@ -4,11 +4,8 @@
  */
 package dev.nightjar.verify.client;
 
-import dev.nightjar.verify.driver.Commands;
 import dev.nightjar.verify.driver.ToolCache;
 import java.nio.file.Path;
-import java.time.Duration;
-import java.util.List;
 import java.util.Map;
 
 /**

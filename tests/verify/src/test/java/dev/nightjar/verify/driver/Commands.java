@@ -86,8 +86,7 @@ public final class Commands {
             return builder.start();
         } catch (IOException e) {
             throw new AssertionError(
-                    "cannot run " + builder.command().getFirst()
-                            + ": install it, and list it in build-support/suites",
+                    "cannot run " + builder.command().getFirst() + ": install it, and list it in build-support/suites",
                     e);
         }
     }

@@ -35,7 +35,8 @@ public @interface OnEverySecurityMode {
         protected Stream<? extends Arguments> provideArguments(
                 ParameterDeclarations parameters, ExtensionContext context, OnEverySecurityMode annotation) {
             return ServerKind.selected(annotation.value())
-                    .flatMap(kind -> Stream.of(SecurityMode.values()).map(securityMode -> Arguments.of(kind, securityMode)));
+                    .flatMap(kind ->
+                            Stream.of(SecurityMode.values()).map(securityMode -> Arguments.of(kind, securityMode)));
         }
     }
 }

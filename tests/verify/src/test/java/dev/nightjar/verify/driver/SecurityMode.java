@@ -5,7 +5,6 @@
 package dev.nightjar.verify.driver;
 
 import java.util.List;
-import java.util.stream.Stream;
 
 /** How clients connect and authenticate to a server. */
 public enum SecurityMode {

@@ -75,7 +75,18 @@ public final class ToolCache {
         return get(
                 client + "-" + version.strip().replace(' ', '-'), // compiled packages work with only one version
                 List.of(lock),
-                target -> Commands.run(target, Duration.ofMinutes(10), List.of("python3", "-m", "pip", "install", "--quiet", "--no-deps", "--target=" + target, "--requirement=" + lock)));
+                target -> Commands.run(
+                        target,
+                        Duration.ofMinutes(10),
+                        List.of(
+                                "python3",
+                                "-m",
+                                "pip",
+                                "install",
+                                "--quiet",
+                                "--no-deps",
+                                "--target=" + target,
+                                "--requirement=" + lock)));
     }
 
     /** Installs the pinned conda packages of a directory in {@code tests/verify/clients}, and returns their {@code bin}. */

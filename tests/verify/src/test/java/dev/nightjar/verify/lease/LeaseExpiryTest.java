@@ -111,10 +111,7 @@ class LeaseExpiryTest {
         var _ = fresh.api().kv().put(put("moved", fresh.api().grant(100)));
         var _ = fresh.api().delete("deleted");
         var _ = fresh.api().put("deleted", "1");
-        Await.until(
-                "the lease has expired",
-                TIMEOUT,
-                () -> fresh.api().timeToLive(lease) == -1);
+        Await.until("the lease has expired", TIMEOUT, () -> fresh.api().timeToLive(lease) == -1);
         assertThat(fresh.api().revision()).isEqualTo(8);
     }
 
@@ -153,8 +150,7 @@ class LeaseExpiryTest {
         long start = System.nanoTime();
         long lease = fresh.api().grant(600);
         var _ = fresh.api().kv().put(put("a", lease));
-        Await.until(
-                "part of the TTL has elapsed", TIMEOUT, () -> fresh.api().timeToLive(lease) <= 594);
+        Await.until("part of the TTL has elapsed", TIMEOUT, () -> fresh.api().timeToLive(lease) <= 594);
         fresh.server().kill();
         fresh.server().start();
         try (ApiClient api = new ApiClient(fresh.server().endpoint())) {

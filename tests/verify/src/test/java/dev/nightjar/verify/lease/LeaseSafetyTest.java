@@ -27,7 +27,6 @@ import java.util.concurrent.atomic.LongAdder;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
 /** A holder that keeps renewing keeps its lock through disk stalls and write bursts, and loses it when it stops. */
 final class LeaseSafetyTest {
@@ -94,7 +93,8 @@ final class LeaseSafetyTest {
     void holder_keeps_its_lock_during_a_follower_disk_stall() {
         try (ContendedLock lock = lockHeldThrough(follower, TTL_SECONDS)) {
             cluster.member(follower).disk().freeze();
-            lock.assertHeldFor(faultDuration(TTL_SECONDS).plusSeconds(2)); // the member detects the stall after two seconds
+            lock.assertHeldFor(
+                    faultDuration(TTL_SECONDS).plusSeconds(2)); // the member detects the stall after two seconds
             lock.assertRenewalsAreAcknowledged();
         }
     }

@@ -28,7 +28,9 @@ public final class EmbeddedProcess extends ServerUnderTest {
         String libraries = HostApplications.path(HostApplications.LOGGING, "store", "embedded");
         List<Path> sources = List.of(SOURCES.resolve("module-info.java"), SOURCES.resolve("host/Host.java"));
         Path host = ToolCache.get(
-                "host-java" + Runtime.version().feature(), sources, classes -> HostApplications.compile(sources, "--module-path=" + libraries, classes));
+                "host-java" + Runtime.version().feature(),
+                sources,
+                classes -> HostApplications.compile(sources, "--module-path=" + libraries, classes));
 
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());

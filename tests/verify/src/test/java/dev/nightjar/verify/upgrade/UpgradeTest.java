@@ -145,9 +145,11 @@ final class UpgradeTest {
             var _ = server.terminate();
             List<Path> bases = bases();
 
-            assertThat(restore(NightjarProcess.launcherCommand(), archive, lease)).isEqualTo(before);
+            assertThat(restore(NightjarProcess.launcherCommand(), archive, lease))
+                    .isEqualTo(before);
             if (!encrypted) {
-                assertThat(restore(UpgradableServer.oldProgram(), archive, lease)).isEqualTo(before);
+                assertThat(restore(UpgradableServer.oldProgram(), archive, lease))
+                        .isEqualTo(before);
             }
 
             server.setUpgraded(true);
@@ -158,14 +160,17 @@ final class UpgradeTest {
 
             assertThat(bases()).as("the old chain continues").isNotEmpty().isEqualTo(bases);
             backup(NightjarProcess.launcherCommand(), "verify", concat(archive, "--scratch-dir=" + directory));
-            assertThat(restore(NightjarProcess.launcherCommand(), archive, lease)).isEqualTo(after);
+            assertThat(restore(NightjarProcess.launcherCommand(), archive, lease))
+                    .isEqualTo(after);
         }
         FreshServer.deleteTree(directory);
     }
 
     private List<Path> bases() throws IOException {
         try (Stream<Path> files = Files.walk(directory.resolve("archive"))) {
-            return files.filter(file -> file.toString().endsWith(".base")).sorted().toList();
+            return files.filter(file -> file.toString().endsWith(".base"))
+                    .sorted()
+                    .toList();
         }
     }
 
@@ -268,7 +273,8 @@ final class UpgradeTest {
             server.setUpgraded(upgraded.get());
             return server;
         };
-        try (Cluster cluster = Cluster.start(newServer, directory, 1, "--snapshot-count=50", "--strict-reconfig-check=false")) {
+        try (Cluster cluster =
+                Cluster.start(newServer, directory, 1, "--snapshot-count=50", "--strict-reconfig-check=false")) {
             long lease = grantWithKey(cluster.api(0));
             upgraded.set(true);
             joinFromSnapshot(cluster);
@@ -312,8 +318,9 @@ final class UpgradeTest {
     /** Lets each member lead in turn, and checks writes, linearizable reads and renewals on all of them. */
     private static void assertServes(Cluster cluster, long lease) {
         for (int leader = 0; leader < cluster.size(); leader++) {
-            MoveLeaderRequest move =
-                    MoveLeaderRequest.newBuilder().setTargetID(cluster.id(leader)).build();
+            MoveLeaderRequest move = MoveLeaderRequest.newBuilder()
+                    .setTargetID(cluster.id(leader))
+                    .build();
             Await.untilSuccess("a leadership transfer", TIMEOUT, () -> {
                 var _ = cluster.api(cluster.leader()).maintenance().moveLeader(move);
             });

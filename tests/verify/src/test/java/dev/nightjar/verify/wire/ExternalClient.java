@@ -4,24 +4,13 @@
  */
 package dev.nightjar.verify.wire;
 
-import dev.nightjar.verify.driver.ToolCache;
 import dev.nightjar.verify.driver.Commands;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.fail;
-
-import java.io.File;
+import dev.nightjar.verify.driver.ToolCache;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.HexFormat;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /** A gRPC client program in another language, from {@code tests/verify/clients}. */
@@ -38,9 +27,27 @@ enum ExternalClient {
     /** Runs the program and returns the lines it printed. */
     List<String> run(String target) throws IOException {
         String output = switch (this) {
-            case GO -> Commands.run(build("wire-go", "go", "build", "-trimpath", "-o", "client", "."), RUN_TIMEOUT, List.of("./client", target));
-            case NODE -> Commands.run(build("wire-node", "npm", "ci", "--ignore-scripts"), RUN_TIMEOUT, List.of("node", "main.mjs", target));
-            case PYTHON -> Commands.run(ToolCache.clients().resolve("wire-python"), RUN_TIMEOUT, List.of("env", "PYTHONPATH=" + ToolCache.pythonPackages("wire-python"), "python3", "-B", "main.py", target));
+            case GO ->
+                Commands.run(
+                        build("wire-go", "go", "build", "-trimpath", "-o", "client", "."),
+                        RUN_TIMEOUT,
+                        List.of("./client", target));
+            case NODE ->
+                Commands.run(
+                        build("wire-node", "npm", "ci", "--ignore-scripts"),
+                        RUN_TIMEOUT,
+                        List.of("node", "main.mjs", target));
+            case PYTHON ->
+                Commands.run(
+                        ToolCache.clients().resolve("wire-python"),
+                        RUN_TIMEOUT,
+                        List.of(
+                                "env",
+                                "PYTHONPATH=" + ToolCache.pythonPackages("wire-python"),
+                                "python3",
+                                "-B",
+                                "main.py",
+                                target));
         };
         return output.lines().toList();
     }
@@ -49,10 +56,11 @@ enum ExternalClient {
     private static Path build(String name, String... command) throws IOException {
         Path source = ToolCache.clients().resolve(name);
         try (Stream<Path> files = Files.list(source)) {
-            return ToolCache.get(name, files.filter(Files::isRegularFile).sorted().toList(), copy -> {
-                var _ = Commands.run(source, BUILD_TIMEOUT, List.of("cp", "-R", ".", copy.toString()));
-                var _ = Commands.run(copy, BUILD_TIMEOUT, List.of(command));
-            });
+            return ToolCache.get(
+                    name, files.filter(Files::isRegularFile).sorted().toList(), copy -> {
+                        var _ = Commands.run(source, BUILD_TIMEOUT, List.of("cp", "-R", ".", copy.toString()));
+                        var _ = Commands.run(copy, BUILD_TIMEOUT, List.of(command));
+                    });
         }
     }
 }

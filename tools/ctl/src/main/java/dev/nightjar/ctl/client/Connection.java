@@ -113,9 +113,7 @@ public final class Connection implements AutoCloseable {
                 throw e;
             }
             throw new CtlException(
-                    ExitCode.ERROR,
-                    "the server knows only revisions: etcd keeps no times or authors",
-                    e);
+                    ExitCode.ERROR, "the server knows only revisions: etcd keeps no times or authors", e);
         }
     }
 

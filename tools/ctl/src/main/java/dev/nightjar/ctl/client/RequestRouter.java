@@ -97,7 +97,9 @@ final class RequestRouter implements Router, CallTransport {
                 return schedule(retry, 0);
             }
             roundStart = endpoints.position();
-            return waitForReady && schedule(retry, connectBackoff.nextMillis(threads.scheduler().random()));
+            return waitForReady
+                    && schedule(
+                            retry, connectBackoff.nextMillis(threads.scheduler().random()));
         }
         if (Errors.NOT_FOR_LEARNERS.equals(error.getDescription()) && ++learnerRejections < endpoints.size()) {
             endpoints.advance(member, true);

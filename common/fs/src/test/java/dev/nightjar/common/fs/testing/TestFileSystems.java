@@ -64,7 +64,10 @@ public final class TestFileSystems implements ClassTemplateInvocationContextProv
 
     @Override
     public Stream<ClassTemplateInvocationContext> provideClassTemplateInvocationContexts(ExtensionContext context) {
-        return Stream.of(Boolean.getBoolean("nightjar.windows.rules") ? new WindowsRun() : new ClassTemplateInvocationContext() {});
+        return Stream.of(
+                Boolean.getBoolean("nightjar.windows.rules")
+                        ? new WindowsRun()
+                        : new ClassTemplateInvocationContext() {});
     }
 
     private static final class WindowsRun

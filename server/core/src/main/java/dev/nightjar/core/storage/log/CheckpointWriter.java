@@ -51,11 +51,7 @@ final class CheckpointWriter implements RecordStore.PendingCheckpoint {
      * @param target an empty directory
      */
     CheckpointWriter(
-            FileSystem files,
-            SegmentTable table,
-            IndexSnapshotManager indexSnapshots,
-            LogSyncer syncer,
-            Path target) {
+            FileSystem files, SegmentTable table, IndexSnapshotManager indexSnapshots, LogSyncer syncer, Path target) {
         this.files = files;
         this.table = table;
         this.syncer = syncer;

@@ -144,7 +144,9 @@ final class ProposalRouter {
         }
         if (status.isLeader()) {
             appender.append(
-                    PendingWrite.encodeEntry(batch.origin(), batch.writes()), sent.term(), new LocalProposal(batch, sent));
+                    PendingWrite.encodeEntry(batch.origin(), batch.writes()),
+                    sent.term(),
+                    new LocalProposal(batch, sent));
         } else {
             forward(batch, sent, leader);
         }

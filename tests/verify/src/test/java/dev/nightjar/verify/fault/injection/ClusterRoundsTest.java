@@ -4,20 +4,20 @@
  */
 package dev.nightjar.verify.fault.injection;
 
-import org.junit.jupiter.params.provider.MethodSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.api.Tag;
-import java.util.stream.Stream;
-import java.util.stream.LongStream;
-import java.util.stream.Collectors;
-import java.util.TreeMap;
-import java.util.List;
 import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.verify.check.History;
 import dev.nightjar.verify.driver.Seeds;
+import java.util.List;
+import java.util.TreeMap;
 import java.util.function.LongFunction;
+import java.util.stream.Collectors;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Runs {@link ClusterRound}s on three voters in this JVM, without and with read replicas. Set

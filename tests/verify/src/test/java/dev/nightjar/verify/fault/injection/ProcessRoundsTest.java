@@ -4,8 +4,8 @@
  */
 package dev.nightjar.verify.fault.injection;
 
-import dev.nightjar.verify.driver.SmallDisk;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
 import dev.nightjar.verify.check.History;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Cluster;
@@ -14,6 +14,7 @@ import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.Seeds;
 import dev.nightjar.verify.driver.ServerKind;
+import dev.nightjar.verify.driver.SmallDisk;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -81,7 +82,8 @@ class ProcessRoundsTest {
             MultiProcessCluster cluster = new MultiProcessCluster(kind, processes);
             long seed = firstSeed;
             for (Fault fault : List.of(Fault.FROZEN_DISK, Fault.FULL_DISK)) {
-                new ClusterRound(ProcessRoundsTest.class, cluster, history, seed++).run(fault, cluster.leader().orElse(0));
+                new ClusterRound(ProcessRoundsTest.class, cluster, history, seed++)
+                        .run(fault, cluster.leader().orElse(0));
             }
         }
         FreshServer.deleteTree(directory);

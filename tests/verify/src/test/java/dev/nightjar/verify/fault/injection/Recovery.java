@@ -58,8 +58,7 @@ record Recovery(TestedCluster cluster) {
         try (ApiClient api = new ApiClient(cluster.endpoint(healthy.getFirst()))) {
             long[] lease = {0};
             Await.untilSuccess("a lease of the healthy majority", TIMEOUT, () -> lease[0] = api.grant(1));
-            Await.until(
-                    "the expiry of a lease of the healthy majority", TIMEOUT, () -> isExpired(api, lease[0]));
+            Await.until("the expiry of a lease of the healthy majority", TIMEOUT, () -> isExpired(api, lease[0]));
         }
     }
 

@@ -89,7 +89,9 @@ class EveryRpcOverloadTest {
         Map<Transport, List<DynamicTest>> tests = new EnumMap<>(Transport.class);
         for (Transport transport : Transport.values()) {
             DynamicTest small = test("small responses", transport, () -> attack(transport, methods, 2, 10));
-            tests.put(transport, new ArrayList<>(SMALL_RESPONSE_TRANSPORTS.contains(transport) ? List.of(small) : List.of()));
+            tests.put(
+                    transport,
+                    new ArrayList<>(SMALL_RESPONSE_TRANSPORTS.contains(transport) ? List.of(small) : List.of()));
         }
         List<Transport> chosen = new ArrayList<>();
         for (MethodDescriptor<?, ?> method : large) {
