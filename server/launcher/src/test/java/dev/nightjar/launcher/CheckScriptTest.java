@@ -43,7 +43,8 @@ class CheckScriptTest {
         }
         Files.writeString(home.resolve("build-support/suites"), """
                 # Name Tools Paths
-                one    sh    server/wire/ /peer/
+                one    sh    /peer/ \\
+                             ^server/wire/
                 two    sh    libraries/
                 three  sh    tools/
                 """);
@@ -168,7 +169,7 @@ class CheckScriptTest {
         writeMaven(0, "", "");
         Files.writeString(Files.createDirectories(home.resolve("server/wire")).resolve("Moved.java"), "class Moved {}");
         commit();
-        Files.writeString(Files.createDirectories(home.resolve("libraries")).resolve("README.md"), "");
+        Files.writeString(Files.createDirectories(home.resolve("docs")).resolve("README.md"), "");
         assertThat(run(0, "./check", "--changed", "HEAD")).isEqualTo("The changes affect no suite.\n");
 
         Files.move(home.resolve("server/wire/Moved.java"), home.resolve("Moved.java"));
@@ -193,7 +194,7 @@ class CheckScriptTest {
     @Test
     void maven_keeps_exactly_the_suites_out_of_the_gate() throws IOException {
         List<String> suites = Files.readAllLines(ROOT.resolve("build-support/suites")).stream()
-                .filter(line -> !line.startsWith("#"))
+                .filter(line -> line.matches("[a-z].*"))
                 .map(line -> line.substring(0, line.indexOf(' ')))
                 .toList();
         assertThat(ROOT.resolve("pom.xml")).content().contains("<nightjar.suites>" + String.join(",", suites) + "<");

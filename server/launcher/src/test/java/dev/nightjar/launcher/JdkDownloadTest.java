@@ -29,6 +29,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedClass;
@@ -39,6 +40,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** Tests {@code build-support/fetch-jdk} against a local mirror, with each of curl and wget that is installed. */
 @ParameterizedClass(allowZeroInvocations = true)
 @MethodSource("downloaders")
+@Tag("packaging") // needs curl or wget
 class JdkDownloadTest {
     private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
     private static final String CHECKSUM_SUFFIX = ".sha256.txt";

@@ -110,7 +110,7 @@ public final class S3Server implements AutoCloseable {
     }
 
     private void signal(String name) {
-        var _ = Commands.run(directory, TIMEOUT, List.of("kill", "-" + name, Long.toString(process.pid())));
+        var _ = Commands.run(directory, TIMEOUT, List.of("sh", "-c", "kill -" + name + " " + process.pid()));
     }
 
     /** Sends SIGKILL and waits for the exit. */

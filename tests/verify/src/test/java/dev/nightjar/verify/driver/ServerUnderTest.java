@@ -179,7 +179,7 @@ public abstract class ServerUnderTest implements AutoCloseable {
     }
 
     private void signal(String name) {
-        var _ = Commands.run(directory, STOP_TIMEOUT, List.of("kill", "-" + name, Long.toString(pid())));
+        var _ = Commands.run(directory, STOP_TIMEOUT, List.of("sh", "-c", "kill -" + name + " " + pid()));
     }
 
     /** Sends SIGTERM, waits for the process to exit and returns its exit code. */

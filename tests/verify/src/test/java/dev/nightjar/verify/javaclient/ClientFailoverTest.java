@@ -51,6 +51,7 @@ import org.slf4j.LoggerFactory;
 
 /** Scenarios for the choice of a member, and for the failures that users of jetcd have reported. */
 @Tag("java-client")
+@Tag("scenario")
 class ClientFailoverTest extends OnBothClusters {
     private static final Logger LOG = LoggerFactory.getLogger(ClientFailoverTest.class);
     private static final AtomicInteger NEXT_NAMESPACE = new AtomicInteger();

@@ -9,7 +9,6 @@ import dev.nightjar.verify.driver.ServerKind;
 import java.io.IOException;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
 import org.junit.jupiter.params.AfterParameterizedClassInvocation;
@@ -19,7 +18,6 @@ import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Runs the tests of a subclass on one shared cluster for each selected kind of server: Nightjar, etcd or both. */
-@Tag("scenario")
 @ParameterizedClass(name = "{0}", allowZeroInvocations = true)
 @MethodSource("deployments")
 @SuppressWarnings("NullAway.Init") // JUnit sets the fields

@@ -19,19 +19,18 @@ import java.util.OptionalLong;
 public final class EmbeddedProcess extends ServerUnderTest {
     private static final Path SOURCES = ToolCache.module().resolve("src/test/resources/host");
 
+    private final String libraries = HostApplications.path(HostApplications.LOGGING, "store", "embedded");
+    private final Path host;
+
     public EmbeddedProcess(Path directory, List<String> flags) {
         super(directory, flags);
+        host = directory.resolve("host-classes");
+        List<Path> sources = List.of(SOURCES.resolve("module-info.java"), SOURCES.resolve("host/Host.java"));
+        HostApplications.compile(sources, "--module-path=" + libraries, host);
     }
 
     @Override
     protected List<String> program() {
-        String libraries = HostApplications.path(HostApplications.LOGGING, "store", "embedded");
-        List<Path> sources = List.of(SOURCES.resolve("module-info.java"), SOURCES.resolve("host/Host.java"));
-        Path host = ToolCache.get(
-                "host-java" + Runtime.version().feature(),
-                sources,
-                classes -> HostApplications.compile(sources, "--module-path=" + libraries, classes));
-
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.add("-XX:TieredStopAtLevel=1");

@@ -45,19 +45,20 @@ class ClientRecipesTest extends RemoteRecipeContract {
     @Test
     void renewals_continue_after_a_hung_server_and_a_reset_jetcd_1383() throws Exception {
         Relay relay = closeLater(new Relay(server));
-        Session session = closeLater(Session.open(storeAt(relay.endpoint())));
+        Duration ttl = Duration.ofSeconds(25);
+        Session session = closeLater(Session.open(storeAt(relay.endpoint()), ttl));
         long start = System.nanoTime();
         Ownership held = new Lock(session, "a").lock();
         Lock other = lock(store);
         server.pause();
         try {
-            assertThatThrownBy(() -> other.tryLock(Duration.ofSeconds(1))).isInstanceOf(UnavailableException.class);
+            assertThatThrownBy(() -> other.tryLock(Duration.ofSeconds(6))).isInstanceOf(UnavailableException.class);
         } finally {
-            server.resume(); // after four seconds: the timeout and the grace period
+            server.resume(); // after the timeout and the grace period, which span a renewal
         }
         relay.resetConnections();
         awaitContenders(1);
-        assertThat(other.tryLock(Session.DEFAULT_TTL.plusSeconds(1).minusNanos(System.nanoTime() - start)))
+        assertThat(other.tryLock(ttl.plusSeconds(1).minusNanos(System.nanoTime() - start)))
                 .isEmpty();
         assertThat(held.isHeld()).isTrue();
     }

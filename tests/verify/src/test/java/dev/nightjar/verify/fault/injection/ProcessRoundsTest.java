@@ -9,23 +9,25 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.nightjar.verify.check.History;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Cluster;
-import dev.nightjar.verify.driver.ClusterSize;
 import dev.nightjar.verify.driver.FreshServer;
-import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.Seeds;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.SmallDisk;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Runs {@link ClusterRound}s on server processes: three voters, and a read replica in the second half of the rounds.
  * Set {@code -Dnightjar.rounds=50} for a longer run. A failed round prints the seed that replays it.
  */
-@OnEveryServer(ClusterSize.ONE)
+@ParameterizedClass(name = "{0}")
+@MethodSource("dev.nightjar.verify.driver.ServerKind#selected()")
 @Tag("faults")
 class ProcessRoundsTest {
     private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 4);
@@ -77,14 +79,20 @@ class ProcessRoundsTest {
 
     @Test
     void client_histories_are_consistent_when_the_real_disk_of_the_leader_freezes_or_fills_up() throws Exception {
+        assumeTrue(kind.isNightjar(), "etcd does not detect a frozen disk");
         assumeTrue(SmallDisk.isSupported(), "needs root on Linux");
         try (Cluster processes = Cluster.startWithFaultInjection(kind, directory, MEMBERS, FLAGS)) {
             MultiProcessCluster cluster = new MultiProcessCluster(kind, processes);
-            long seed = firstSeed;
-            for (Fault fault : List.of(Fault.FROZEN_DISK, Fault.FULL_DISK)) {
-                new ClusterRound(ProcessRoundsTest.class, cluster, history, seed++)
-                        .run(fault, cluster.leader().orElse(0));
-            }
+            int leader = processes.leader();
+            new ClusterRound(ProcessRoundsTest.class, cluster, history, firstSeed)
+                    .runPaced("frozen disk of member " + leader, Duration.ZERO, () -> {
+                        cluster.freezeDisk(leader);
+                        processes.server(leader).output().await("the member cannot write", Duration.ofMinutes(1));
+                        new Recovery(cluster).awaitProgressOfMajority(cluster.others(leader));
+                        cluster.recover();
+                    });
+            new ClusterRound(ProcessRoundsTest.class, cluster, history, firstSeed + 1)
+                    .run(Fault.FULL_DISK, processes.leader());
         }
         FreshServer.deleteTree(directory);
     }

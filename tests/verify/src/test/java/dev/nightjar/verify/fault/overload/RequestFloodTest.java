@@ -84,6 +84,18 @@ class RequestFloodTest {
                 client -> client.startReading().sendText(head).sendBytes(body));
     }
 
+    @Test
+    void survives_anonymous_unclosed_json_objects_over_http2() throws Exception {
+        byte[] body = ("{\"key\":\"" + "A".repeat(60_000)).getBytes(US_ASCII);
+        assertRejectsFlood(300, "", client -> {
+            client.startReading().http2();
+            for (int i = 0; i < 3; i++) {
+                client.headers(Attacker.request("POST", "/v3/auth/authenticate"), 0)
+                        .data(body, 0);
+            }
+        });
+    }
+
     /** In each of these inputs, a lenient parser would find values that the value limit does not count. */
     @Test
     void json_values_hidden_by_invalid_syntax_are_rejected() {
