@@ -16,7 +16,7 @@ import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs {@link ExhaustedHost} in a child JVM. */
-@Tag("full")
+@Tag("memory")
 class ExhaustedHostTest {
     @Test
     void server_keeps_working_or_says_that_it_stopped_after_a_full_heap(@TempDir Path directory) throws Exception {

@@ -20,6 +20,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -163,6 +164,7 @@ class ConfigTest {
     }
 
     @Test
+    @Tag("full")
     void a_bean_in_use_never_has_half_a_transaction(NightjarCluster cluster, Store store) {
         setLimits(store, 0, 0);
         try (var context = Application.run(cluster, IMPORT)) {

@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -92,6 +93,7 @@ class BootstrapTest {
     }
 
     @Test
+    @Tag("full")
     void bootstrapped_members_elect_a_leader_and_keep_the_initial_state() throws Exception {
         assertThat(runCluster(0, 3)).containsExactly("given", "b0", "b1", "b2");
     }

@@ -39,6 +39,7 @@ import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -46,6 +47,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests {@code nightjar backup} and {@code --backup-restore} with the archive of a real server. */
 @SuppressWarnings("NullAway.Init") // set before the tests
+@Tag("full")
 class BackupCommandTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final long RAISED = 1_000_000_000;

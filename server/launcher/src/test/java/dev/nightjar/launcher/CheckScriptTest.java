@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs {@code ./check} in a checkout whose Maven only prints lines and writes a report. */
 @Tag("fixtures")
-@Tag("full")
+@Tag("packaging")
 class CheckScriptTest {
     private static final Path ROOT = Path.of("../..");
     private static final String JAVA_HOME = System.getProperty("java.home");
@@ -163,7 +163,6 @@ class CheckScriptTest {
                 .isEqualTo("There is no suite four. The suites are: one two three\n");
     }
 
-    @Tag("packaging") // needs Git
     @Test
     void changed_paths_and_changed_tests_select_their_suites() throws Exception {
         writeMaven(0, "", "");
@@ -179,7 +178,6 @@ class CheckScriptTest {
         assertThat(run(2, "./check", "--changed", "typo")).contains("no Git revision typo");
     }
 
-    @Tag("packaging") // needs Git
     @Test
     void ci_runs_the_gate_and_then_the_next_suite_with_each_commit() throws Exception {
         writeScript("check", "echo \"$@\"");

@@ -60,6 +60,7 @@ import java.util.function.BiFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -389,6 +390,7 @@ final class AuditedServerTest {
     }
 
     @Test
+    @Tag("full")
     void automatic_actions_are_recorded_without_a_user() throws Exception {
         var flags = Map.of(
                 "auto-compaction-retention", "200ms", "quota-backend-bytes", "1000000", "auto-disarm-nospace", "true");

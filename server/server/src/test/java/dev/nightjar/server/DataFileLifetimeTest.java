@@ -233,7 +233,7 @@ final class DataFileLifetimeTest {
     }
 
     @Test
-    @Tag("full")
+    @Tag("faults")
     void clients_see_no_error_and_lose_no_event_while_files_are_unmapped() throws Exception {
         long seed = Long.getLong("nightjar.seed", 1);
         LOG.info("seed {}", seed);

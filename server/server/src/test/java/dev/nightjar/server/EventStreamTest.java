@@ -35,6 +35,7 @@ import java.util.Objects;
 import java.util.Random;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -136,6 +137,7 @@ final class EventStreamTest {
 
     @ParameterizedTest
     @EnumSource(Version.class)
+    @Tag("full")
     void large_binary_values_arrive_intact(Version version) throws Exception {
         String key = "binary/" + version;
         byte[] bytes = new byte[1_200_000];

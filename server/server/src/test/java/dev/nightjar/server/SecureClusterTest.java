@@ -42,6 +42,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -163,6 +164,7 @@ final class SecureClusterTest {
     }
 
     @Test
+    @Tag("full")
     void cluster_replicates_and_rejects_untrusted_peer_connections() throws Exception {
         var _ = callKv(
                 servers.getFirst(),

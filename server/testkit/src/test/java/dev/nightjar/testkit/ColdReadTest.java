@@ -74,6 +74,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * never be served. All calls share one connection, and therefore one event loop. No two tests write the same cold key.
  */
 @Timeout(120)
+@Tag("full")
 final class ColdReadTest {
     private static final int TIMEOUT_SECONDS = 30;
     private static final int COLD_KEYS = 4000;
@@ -188,7 +189,6 @@ final class ColdReadTest {
 
     @ParameterizedTest
     @MethodSource("reads")
-    @Tag("full")
     void cold_reads_delay_no_bystander(Callable<ByteString> read) throws Exception {
         assertThat(whileDiskIsBlocked(CALLERS, read)).containsOnly(VALUE);
     }

@@ -25,6 +25,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 @Timeout(120)
+@Tag("full")
 class LocalClusterTest {
     /** Returns settings with a short election timeout, for tests that wait for elections and tolerate extra ones. */
     private static ClusterSettings fastElections() {
@@ -32,7 +33,6 @@ class LocalClusterTest {
     }
 
     @Test
-    @Tag("full")
     void write_is_replicated_to_all_members_and_survives_a_restart(@TempDir Path directory) throws Exception {
         ClusterSettings settings = new ClusterSettings(ClusterSettings.of(3).ports(), directory, Map.of());
         try (LocalCluster cluster = LocalCluster.start(settings);
@@ -116,7 +116,6 @@ class LocalClusterTest {
     }
 
     @Test
-    @Tag("full")
     void acknowledged_writes_survive_a_power_loss_on_all_members() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(TestSettings.stableLeader(3))) {
             try (TextClient client = new TextClient(cluster.member(0))) {

@@ -23,6 +23,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DynamicContainer;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.TestInstance;
 
@@ -50,6 +51,7 @@ class ScriptTest {
     }
 
     @TestFactory
+    @Tag("full")
     Stream<DynamicContainer> scripts_match_ctl() {
         return ScriptFiles.all().stream()
                 .map(file -> DynamicContainer.dynamicContainer(

@@ -33,6 +33,7 @@ import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
@@ -99,6 +100,7 @@ class TlsTest {
     }
 
     @Test
+    @Tag("full")
     void untrusted_server_is_rejected() {
         assertThat(get("https://" + authority(), "--command-timeout", "5s")).isEqualTo(1);
         assertThat(ctl.err.text()).contains("does this client trust its certificate?");
@@ -106,6 +108,7 @@ class TlsTest {
     }
 
     @Test
+    @Tag("full")
     void rejection_by_the_server_points_to_its_log() throws IOException {
         SslContext tls = GrpcSslContexts.forServer(certificate.toFile(), key.toFile())
                 .clientAuth(ClientAuth.REQUIRE)

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import dev.nightjar.core.watch.model.EventBatch;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -146,6 +147,7 @@ class PlantedFaultTest {
     }
 
     @Test
+    @Tag("full")
     void detects_a_lost_delete_at_the_compacted_revision() {
         assertFound(
                 "(is missing|is split before) DELETE",

@@ -31,6 +31,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -264,6 +265,7 @@ class PeerTlsTest {
         "rsa2048, keyEncipherment, TLS1.3",
         "ecp256, keyAgreement, TLS1.3"
     })
+    @Tag("full")
     void peer_with_a_certificate_that_boringssl_rejects_works_beside_one_that_selects_the_jdk(
             Algorithm key, KeyUsage usage, String version) throws Exception {
         X509Bundle authority = Certificates.authority("ca");

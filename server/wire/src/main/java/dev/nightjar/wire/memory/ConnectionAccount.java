@@ -338,14 +338,14 @@ public final class ConnectionAccount {
 
         @Override
         long stalledNanos(long nowNanos) {
-            if (this == calls && bytes(Use.RESPONSES) > 0 && nowNanos - readNanos >= MAX_UNREAD_NANOS) {
+            if (equals(calls) && bytes(Use.RESPONSES) > 0 && nowNanos - readNanos >= MAX_UNREAD_NANOS) {
                 return nowNanos - readNanos;
             }
             boolean waiting = heap.waitingFor != null
                     || offHeap.waitingFor != null
                     || (isAuthenticated() && waitingRequests.get() > 0);
             long ageNanos = admitted || waiting ? 0 : nowNanos - stallStartNanos;
-            return this == calls || this == buffers ? Math.max(minStallNanos(), ageNanos) : ageNanos;
+            return equals(calls) || equals(buffers) ? Math.max(minStallNanos(), ageNanos) : ageNanos;
         }
 
         @Override

@@ -19,6 +19,7 @@ import java.net.Socket;
 import java.time.Duration;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 
@@ -27,6 +28,7 @@ class SimpleHttpClientTest {
 
     /** A starting member resets connections when it checks that its ports are free. */
     @Test
+    @Tag("full")
     void reset_right_after_connecting_fails_the_request_without_a_warning() throws Exception {
         var logger = (Logger) LoggerFactory.getLogger(DefaultChannelPipeline.class);
         var lines = new ListAppender<ILoggingEvent>();

@@ -190,6 +190,7 @@ class LimitsTest {
     }
 
     @Test
+    @Tag("full")
     void connection_that_waits_for_memory_gets_three_handshake_timeouts() throws Exception {
         var tooSmallForHandlers = new ResourcePool(16 << 10, 1 << 20, Long.MAX_VALUE, System::nanoTime);
         Duration timeout = Duration.ofSeconds(2);

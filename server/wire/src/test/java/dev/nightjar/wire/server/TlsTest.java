@@ -497,6 +497,7 @@ class TlsTest {
     }
 
     @Test
+    @Tag("overload")
     void thousands_of_stalled_handshakes_do_not_lock_out_other_clients() throws Exception {
         var sockets = new ArrayList<Socket>();
         byte[] clientHello = clientHello();

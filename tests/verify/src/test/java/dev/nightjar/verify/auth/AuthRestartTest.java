@@ -19,11 +19,13 @@ import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.OnEveryServer;
 import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Users, roles and permissions survive a restart, both by log replay and from a Raft snapshot. */
 @OnEveryServer(ClusterSize.ONE_AND_THREE)
+@Tag("faults")
 class AuthRestartTest {
     private static final int SNAPSHOT_WRITES = 100;
 

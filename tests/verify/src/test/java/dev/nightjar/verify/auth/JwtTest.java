@@ -48,7 +48,8 @@ class JwtTest {
     JwtTest(ServerKind kind) throws IOException {
         Path secret = Files.writeString(directory.resolve("secret"), SECRET);
         fresh = new FreshServer(
-                kind, "--bcrypt-cost=4", "--auth-token=jwt,sign-method=HS256,ttl=10m,priv-key=" + secret);
+                        kind, "--bcrypt-cost=4", "--auth-token=jwt,sign-method=HS256,ttl=10m,priv-key=" + secret)
+                .local();
     }
 
     @Test

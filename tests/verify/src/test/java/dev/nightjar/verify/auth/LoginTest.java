@@ -32,7 +32,7 @@ class LoginTest {
     final FreshServer fresh;
 
     LoginTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     @Test

@@ -36,7 +36,7 @@ class TokenTest {
     final FreshServer fresh;
 
     TokenTest(ServerKind kind) {
-        fresh = new FreshServer(kind, "--bcrypt-cost=4");
+        fresh = new FreshServer(kind, "--bcrypt-cost=4").local();
     }
 
     /** Enables authentication with a user "u" that can read key "a", and returns a root client. */

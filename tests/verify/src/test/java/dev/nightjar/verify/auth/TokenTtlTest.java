@@ -26,7 +26,7 @@ class TokenTtlTest {
     final FreshServer fresh;
 
     TokenTtlTest(ServerKind kind) {
-        fresh = new FreshServer(kind, "--bcrypt-cost=4", "--auth-token-ttl=" + TTL_SECONDS);
+        fresh = new FreshServer(kind, "--bcrypt-cost=4", "--auth-token-ttl=" + TTL_SECONDS).local();
     }
 
     @Test

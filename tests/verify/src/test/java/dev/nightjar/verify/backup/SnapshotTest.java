@@ -32,7 +32,7 @@ class SnapshotTest {
     final FreshServer fresh;
 
     SnapshotTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     private static List<SnapshotResponse> snapshot(ApiClient api) {

@@ -23,7 +23,7 @@ class TrafficRecorderServerTest {
     final FreshServer fresh;
 
     TrafficRecorderServerTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     @Test

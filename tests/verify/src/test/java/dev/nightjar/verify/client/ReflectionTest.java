@@ -25,7 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** gRPC server reflection, in both v1 and v1alpha. */
 class ReflectionTest {
     @RegisterExtension
-    final FreshServer server = new FreshServer(ServerKind.NIGHTJAR);
+    final FreshServer server = new FreshServer(ServerKind.NIGHTJAR).local();
 
     private ServerReflectionResponse query(String version, ServerReflectionRequest request) {
         MethodDescriptor<ServerReflectionRequest, ServerReflectionResponse> method =

@@ -27,11 +27,13 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Each message of a streamed JSON response is exactly one HTTP/1.1 chunk, as read from a plain socket. */
 @OnEveryServer
+@Tag("memory")
 class GatewayChunkTest {
     private static final String PREFIX_K = "\"key\":\"aw==\",\"range_end\":\"bA==\"";
     private static final String WATCH = "{\"create_request\":{" + PREFIX_K + ",\"prev_kv\":true}}";

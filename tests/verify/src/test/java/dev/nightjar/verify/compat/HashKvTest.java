@@ -28,9 +28,11 @@ import java.util.function.Function;
 import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Applies the same random history to Nightjar and etcd and compares HashKV across compactions and restarts. */
+@Tag("fuzz")
 class HashKvTest {
     private static final int RUNS = 3;
     private static final int STEPS = 250;

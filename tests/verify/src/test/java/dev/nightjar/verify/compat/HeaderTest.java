@@ -39,7 +39,7 @@ class HeaderTest {
     final FreshServer fresh;
 
     HeaderTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     @Test

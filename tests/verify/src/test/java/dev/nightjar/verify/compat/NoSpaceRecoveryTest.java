@@ -42,7 +42,7 @@ class NoSpaceRecoveryTest {
     final FreshServer fresh;
 
     NoSpaceRecoveryTest(ServerKind kind) {
-        fresh = new FreshServer(kind, "--quota-backend-bytes=" + QUOTA_BYTES);
+        fresh = new FreshServer(kind, "--quota-backend-bytes=" + QUOTA_BYTES).local();
     }
 
     @Test

@@ -27,7 +27,7 @@ class PhysicalCompactionTest {
     final FreshServer fresh;
 
     PhysicalCompactionTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     @Test

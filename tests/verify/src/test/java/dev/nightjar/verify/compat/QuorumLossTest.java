@@ -28,10 +28,12 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Requests and watches on the last of three members while the other two are down. */
 @OnEveryServer(ClusterSize.ONE)
+@Tag("faults")
 class QuorumLossTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 

@@ -43,7 +43,7 @@ class QuotaTest {
     final FreshServer fresh;
 
     QuotaTest(ServerKind kind) {
-        fresh = new FreshServer(kind, "--quota-backend-bytes=" + QUOTA_BYTES);
+        fresh = new FreshServer(kind, "--quota-backend-bytes=" + QUOTA_BYTES).local();
     }
 
     /** Puts keys until the store is close to its quota and returns their number. */

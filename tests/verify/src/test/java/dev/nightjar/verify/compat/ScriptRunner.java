@@ -70,8 +70,8 @@ record ScriptRunner(String scriptDirectory, boolean local, ClientFactory clientF
     }
 
     private ServerUnderTest startServer(ServerKind kind, Path directory) {
-        ServerUnderTest server =
-                local ? kind.newLocalServer(directory, List.of()) : kind.newServer(directory, List.of());
+        List<String> flags = List.of("--bcrypt-cost=4");
+        ServerUnderTest server = local ? kind.newLocalServer(directory, flags) : kind.newServer(directory, flags);
         server.start();
         return server;
     }

@@ -11,6 +11,7 @@ import com.google.common.util.concurrent.ListenableFuture;
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
 import dev.nightjar.api.etcdserverpb.LeaseGrantResponse;
+import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.WatchCreateRequest.FilterType;
 import dev.nightjar.api.mvccpb.Event;
@@ -45,7 +46,7 @@ class LeaseExpiryTest {
     final FreshServer fresh;
 
     LeaseExpiryTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     private static PutRequest put(String key, long lease) {
@@ -113,6 +114,23 @@ class LeaseExpiryTest {
         var _ = fresh.api().put("deleted", "1");
         Await.until("the lease has expired", TIMEOUT, () -> fresh.api().timeToLive(lease) == -1);
         assertThat(fresh.api().revision()).isEqualTo(8);
+    }
+
+    @Test
+    void revocation_of_many_keys_reaches_a_watcher_as_one_revision() {
+        int keys = 5000;
+        long lease = fresh.api().grant(600);
+        fresh.api().fill(keys, i -> put("k/" + i, lease));
+        try (WatchCall call = watchDeletes(fresh.api())) {
+            var _ = fresh.api()
+                    .lease()
+                    .leaseRevoke(LeaseRevokeRequest.newBuilder().setID(lease).build());
+            assertThat(events(call, keys))
+                    .hasSize(keys)
+                    .allMatch(event -> event.getType() == Event.EventType.DELETE)
+                    .extracting(event -> event.getKv().getModRevision())
+                    .containsOnly(fresh.api().revision());
+        }
     }
 
     /** Grants leases with IDs from 1, in batches, so that each has its key attached well before it expires. */

@@ -45,7 +45,7 @@ class LeaseRenewalTest {
     final FreshServer fresh;
 
     LeaseRenewalTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     private void revoke(long lease) {

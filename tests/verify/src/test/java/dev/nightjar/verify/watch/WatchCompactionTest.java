@@ -24,7 +24,7 @@ class WatchCompactionTest {
     final FreshServer fresh;
 
     WatchCompactionTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     @Test

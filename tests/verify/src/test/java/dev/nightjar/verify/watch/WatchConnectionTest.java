@@ -34,7 +34,7 @@ class WatchConnectionTest {
     final FreshServer fresh;
 
     WatchConnectionTest(ServerKind kind) {
-        fresh = new FreshServer(kind, "--grpc-keepalive-interval=1s", "--grpc-keepalive-timeout=5s");
+        fresh = new FreshServer(kind, "--grpc-keepalive-interval=1s", "--grpc-keepalive-timeout=5s").local();
     }
 
     /** One unreachable client has no pending events, and the other has more than the server can flush. */

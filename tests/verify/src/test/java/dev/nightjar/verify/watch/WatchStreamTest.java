@@ -34,7 +34,7 @@ class WatchStreamTest {
     final FreshServer fresh;
 
     WatchStreamTest(ServerKind kind) {
-        fresh = new FreshServer(kind);
+        fresh = new FreshServer(kind).local();
     }
 
     @Test

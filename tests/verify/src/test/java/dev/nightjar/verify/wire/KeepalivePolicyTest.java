@@ -43,7 +43,7 @@ class KeepalivePolicyTest {
     @Nested
     class SharedPort {
         @RegisterExtension
-        final FreshServer fresh = new FreshServer(kind, SecurityMode.TLS, MIN_TIME);
+        final FreshServer fresh = new FreshServer(kind, SecurityMode.TLS, MIN_TIME).local();
 
         @Test
         void frequent_pings_are_acknowledged() throws Exception {
@@ -55,7 +55,8 @@ class KeepalivePolicyTest {
     class GrpcOnlyPort {
         @RegisterExtension
         final FreshServer fresh = new FreshServer(
-                kind, SecurityMode.TLS, MIN_TIME, "--listen-client-http-urls=https://127.0.0.1:" + Ports.free());
+                        kind, SecurityMode.TLS, MIN_TIME, "--listen-client-http-urls=https://127.0.0.1:" + Ports.free())
+                .local();
 
         @Test
         void frequent_pings_close_the_connection() throws Exception {

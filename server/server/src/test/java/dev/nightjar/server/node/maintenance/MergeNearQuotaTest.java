@@ -33,7 +33,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** The size and write amplification of a store that is compacted after every 3% of its quota, as on any follower. */
-@Tag("full")
+@Tag("faults")
 final class MergeNearQuotaTest {
     private static final long QUOTA_BYTES = 4 << 20;
     private static final int ROUNDS = 40;

@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs three members on a {@link LogModel} and a lossy network. */
@@ -221,6 +222,7 @@ final class ProposalRouterTest {
     }
 
     @Test
+    @Tag("full")
     void every_write_is_applied_exactly_once_despite_elections_and_message_loss() {
         for (long seed = 0; seed < SEEDS; seed++) {
             reset(seed);

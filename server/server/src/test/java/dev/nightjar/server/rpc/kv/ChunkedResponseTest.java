@@ -31,6 +31,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -188,6 +189,7 @@ final class ChunkedResponseTest {
     }
 
     @Test
+    @Tag("full")
     void response_waits_for_memory_and_reader_threads() throws Exception {
         Runnable release = fake.exhaust(fake.pool, CallAccount.MIN_CHUNK_BYTES);
         fake.onMemoryAvailable = call::onWritable;

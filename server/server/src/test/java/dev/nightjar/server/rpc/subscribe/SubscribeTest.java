@@ -40,6 +40,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -314,6 +315,7 @@ final class SubscribeTest {
     }
 
     @Test
+    @Tag("full")
     void bookmarks_never_overtake_changes() throws Exception {
         TestSubscription subscription =
                 member.subscribe(prefixes("a").setBookmarkIntervalMs(10)).synced();

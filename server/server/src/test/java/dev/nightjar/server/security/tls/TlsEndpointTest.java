@@ -57,6 +57,7 @@ import javax.net.ssl.StandardConstants;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -307,6 +308,7 @@ final class TlsEndpointTest {
     @ParameterizedTest
     @MethodSource("unsupportedCertificates")
     @EnabledOnOs(OS.LINUX)
+    @Tag("full")
     void listener_logs_the_flag_that_makes_it_accept_a_certificate(String kind, String version) throws Exception {
         flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
         serve();
@@ -326,6 +328,7 @@ final class TlsEndpointTest {
     @ParameterizedTest
     @MethodSource("unsupportedCertificates")
     @EnabledOnOs(OS.LINUX)
+    @Tag("full")
     void dialer_logs_the_flag_that_makes_it_accept_a_certificate(String kind, String version) throws Exception {
         flags.put("peer-trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
         flags.put("tls-max-version", "TLS" + version);
@@ -700,6 +703,7 @@ final class TlsEndpointTest {
     }
 
     @Test
+    @Tag("full")
     void rsa_key_must_match_the_certificate_and_be_intact() throws Exception {
         X509Bundle certificate = Certificates.serverBuilder().rsa2048().buildIssuedBy(authority);
         writeCertificate(certificate);
