@@ -37,6 +37,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -199,6 +200,7 @@ class LogTest {
     }
 
     @Test
+    @Tag("operations")
     void follow_has_no_gap_or_duplicate_if_the_member_restarts_within_a_revision() {
         int count = 1500;
         long filled = api.fill(

@@ -25,6 +25,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -101,6 +102,7 @@ class LeaseRenewalTest {
     }
 
     @Test
+    @Tag("overload")
     void renewal_burst_is_served_without_blocking_writes() {
         grantHerd();
         long first = 1;

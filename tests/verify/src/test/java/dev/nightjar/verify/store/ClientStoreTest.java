@@ -46,6 +46,7 @@ class ClientStoreTest {
     }
 
     @Nested
+    @Tag("java-client")
     class Load extends RemoteLoadContract {
         Load() {
             super(Backend.Kind.CLIENT);

@@ -25,6 +25,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.slf4j.Logger;
@@ -34,6 +35,7 @@ import org.slf4j.LoggerFactory;
  * Tests the access patterns of Kubernetes informers: list then watch from the list's revision, and short-lived streams.
  */
 @OnEveryServer
+@Tag("ecosystem")
 class WatchListTest {
     private static final Logger LOG = LoggerFactory.getLogger(WatchListTest.class);
     private static final int WRITERS = 48;

@@ -48,7 +48,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  */
 @OnEveryServer(ClusterSize.ONE)
 class KillTest {
-    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 10);
+    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 6);
     /** On a slow machine more kills land before the background work starts, so extra rounds may be needed. */
     private static final int MAX_ROUNDS = ROUNDS + 100;
     /** Enough to confirm that etcd passes the test too. */

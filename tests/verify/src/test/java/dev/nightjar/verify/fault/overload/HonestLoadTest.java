@@ -35,6 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Ordinary load from etcd's Go client, which retries no rejected call, within the memory in which etcd serves it. */
 @EnabledOnOs(OS.LINUX)
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
+@Tag("overload")
 class HonestLoadTest {
     private final Path directory;
     private @Nullable LimitedServer limited;
@@ -68,7 +69,6 @@ class HonestLoadTest {
     }
 
     @Test
-    @Tag("overload")
     void two_thousand_tls_clients_fit_in_512_mib() throws IOException {
         assertFleetStaysConnected(SecurityMode.TLS, 2000);
     }
@@ -84,7 +84,6 @@ class HonestLoadTest {
     }
 
     @Test
-    @Tag("overload")
     void full_server_keeps_its_clients_and_serves_its_operator() throws IOException {
         ServerUnderTest server = start(192, List.of("--bcrypt-cost=4"));
         try (ApiClient api = new ApiClient(server.endpoint())) {
@@ -118,14 +117,12 @@ class HonestLoadTest {
     }
 
     @Test
-    @Tag("overload")
     void quarter_of_a_million_keys_with_a_lease_each_are_stored() throws IOException {
         assertThat(GoLoad.run(start(512, List.of()), "leases 250000 1"))
                 .isEqualTo(Map.of("lease", 250_000, "key", 250_000));
     }
 
     @Test
-    @Tag("overload")
     void leases_of_a_user_without_a_role_stop_only_the_leases_of_users() throws IOException {
         ServerUnderTest server = start(192, List.of("--bcrypt-cost=4"));
         try (ApiClient api = new ApiClient(server.endpoint())) {
@@ -147,7 +144,6 @@ class HonestLoadTest {
 
     /** The connection also renews a lease of 5 s. */
     @Test
-    @Tag("overload")
     void simultaneous_puts_that_exceed_the_memory_succeed() throws IOException {
         assertThat(GoLoad.run(start(192, List.of()), "puts 1 300 1000000")).isEqualTo(Map.of("put", 300));
     }
@@ -157,7 +153,6 @@ class HonestLoadTest {
      * read these, so the first burst has a longer lease.
      */
     @Test
-    @Tag("overload")
     void twenty_thousand_simultaneous_puts_succeed_on_one_connection() throws IOException {
         ServerUnderTest server = start(512, List.of());
 
@@ -167,14 +162,12 @@ class HonestLoadTest {
 
     /** The responses are sent in chunks, and the requests of a few seconds exceed the heap. */
     @Test
-    @Tag("overload")
     void finished_calls_do_not_retain_their_requests() throws IOException {
         assertThat(GoLoad.run(start(192, List.of()), "-timeout=10s updates 150 1200000"))
                 .isEqualTo(Map.of("update", 150));
     }
 
     @Test
-    @Tag("overload")
     void all_loads_are_served_together() throws IOException {
         ServerUnderTest server = start(512, List.of("--bcrypt-cost=6"));
         try (ApiClient api = new ApiClient(server.endpoint())) {
