@@ -214,8 +214,8 @@ class WatchShapeTest {
                             .isGreaterThanOrEqualTo(streamRevision)
                             .isGreaterThan(progressRevision);
                     streamRevision = revision;
-                    received.set(revision);
                 }
+                received.accumulateAndGet(revision, Math::max);
                 Watch watch = Objects.requireNonNull(open.get(response.getWatchId()), "not created, or canceled");
                 watch.events().addAll(response.getEventsList());
             }
