@@ -169,16 +169,6 @@ class LifecycleTest {
 
     @Test
     void graceful_shutdown_completes_open_and_in_flight_calls() throws Exception {
-        int attempts = 1;
-        while (!shutsDownGracefully()) {
-            assertThat(attempts++)
-                    .as("attempts in which the client was too slow")
-                    .isLessThan(50);
-        }
-    }
-
-    /** Returns false if the client was so slow that the server's one-second ping timeout may have expired. */
-    private static boolean shutsDownGracefully() throws Exception {
         try (var port = TestServer.open()) {
             var client = port.rawClient().sendPreface();
             client.headers(1, H2Client.grpc("/test.Echo/Bidi"), false);
@@ -191,24 +181,23 @@ class LifecycleTest {
             client.call(3, "/test.Echo/Unary", Bytes.of("in flight"));
             H2Client.Frame ping = client.await(H2Client.PING);
             client.frame(H2Client.PING, H2Client.ACK, 0, ping.payload());
-            if (System.nanoTime() - startNanos > TimeUnit.MILLISECONDS.toNanos(500)) {
-                return false;
-            }
             boolean responded = false;
             int lastStream = 0;
-            while (!responded || lastStream == 0) {
+            while (lastStream == 0 || (lastStream == 3 && !responded)) {
                 H2Client.Frame frame = client.next();
                 responded |= frame.stream() == 3 && "0".equals(frame.headers().get("grpc-status"));
                 lastStream = frame.type() == H2Client.GOAWAY ? frame.intAt(0) : lastStream;
             }
-            assertThat(lastStream).isEqualTo(3);
+            if (lastStream != 3) { // legal only after the server has waited a second for the ping's acknowledgement
+                assertThat(lastStream).isEqualTo(1);
+                assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isGreaterThan(Duration.ofSeconds(1));
+            }
             assertThat(done).isNotDone();
 
             client.data(1, Bytes.framed(Bytes.of("last words")), true);
             assertThat(client.readResponse(1).status()).isEqualTo("0");
             client.awaitClose();
             done.get(60, TimeUnit.SECONDS);
-            return true;
         }
     }
 
