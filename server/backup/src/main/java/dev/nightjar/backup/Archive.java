@@ -10,6 +10,7 @@ import dev.nightjar.backup.storage.ObjectStore;
 import dev.nightjar.core.backup.BackupRecord;
 import dev.nightjar.core.backup.BackupRecord.Kind;
 import dev.nightjar.core.cluster.Timeline;
+import dev.nightjar.core.mvcc.HistoryDigest;
 import dev.nightjar.core.mvcc.KvHash;
 import dev.nightjar.core.stamp.Stamp;
 import java.io.ByteArrayInputStream;
@@ -23,7 +24,9 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
@@ -35,12 +38,19 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Archive implements AutoCloseable {
     private static final byte[] MAGIC = "NJBACKUP".getBytes(StandardCharsets.US_ASCII);
-    private static final byte VERSION = 1;
+    private static final byte VERSION = 2;
+
+    /** The format of release 0.3.0, which has the hash in its header and no digests. */
+    private static final byte OLD_VERSION = 1;
+
+    /** In a list of old keys, stands for files without encryption. */
+    public static final String NO_KEY = "none";
 
     /** Kind, revision, sub-revision and three lengths. */
     private static final int RECORD_HEADER_BYTES = 1 + Long.BYTES + Integer.BYTES + 1 + 2 * Integer.BYTES;
 
-    private static final int HEADER_BYTES = 3 * Long.BYTES + 2 * Integer.BYTES;
+    private static final int HEADER_BYTES = Long.BYTES + Integer.BYTES;
+    private static final int DIGESTS_BYTES = 2 * Long.BYTES + 3 * Integer.BYTES;
 
     /** In the order of their codes. */
     private static final List<Kind> KINDS =
@@ -50,17 +60,39 @@ public final class Archive implements AutoCloseable {
     private final ObjectStore store;
     private final @Nullable ArchiveKey key;
 
+    /** The keys for reading, by ID. Maps 0 to null if files without encryption are accepted. */
+    private final Map<Integer, @Nullable ArchiveKey> keys = new HashMap<>();
+
     /**
      * What each part says about its upload.
      *
      * @param compactedRevision at the end of the upload, or -1
-     * @param hash the uploader's hash of its store at the end of the upload, if it has computed one
      * @param epochs all that the uploader knew, oldest first
      */
-    record Header(long compactedRevision, @Nullable KvHash hash, List<Timeline.Start> epochs) {}
+    record Header(long compactedRevision, List<Timeline.Start> epochs) {}
 
-    /** A verified file. */
-    record Content(Part part, Header header, byte[] headerBytes, ByteBuffer body) {}
+    /**
+     * What proves the content of an upload. It is encrypted with the records, because it would give away short values.
+     *
+     * @param from the {@link HistoryDigest} before the first record; in a base the same as {@code to}
+     * @param to the one after the last record
+     * @param hash the uploader's hash of its store at the end of the upload, if it has computed one
+     */
+    record Digests(int from, int to, @Nullable KvHash hash) {}
+
+    /** The decrypted part of a file. */
+    record Body(Digests digests, BackupRecord.Cursor records) {}
+
+    /**
+     * A verified file.
+     *
+     * @param oldDigests null if they are in the body
+     */
+    record Content(Part part, Header header, @Nullable Digests oldDigests, byte[] headerBytes, ByteBuffer body) {
+        Lineage lineage() {
+            return new Lineage(part.upload().history(), header.epochs);
+        }
+    }
 
     /** Stores the file of a part. */
     @FunctionalInterface
@@ -80,15 +112,25 @@ public final class Archive implements AutoCloseable {
         }
     }
 
-    Archive(ArchiveUrl url, ObjectStore store, @Nullable Path keyFile) throws IOException {
+    Archive(ArchiveUrl url, ObjectStore store, @Nullable Path keyFile, List<String> oldKeyFiles) throws IOException {
         this.url = url;
         this.store = store;
         this.key = keyFile == null ? null : ArchiveKey.read(keyFile);
+        keys.put(keyId(), key);
+        for (String file : oldKeyFiles) {
+            ArchiveKey old = file.equals(NO_KEY) ? null : ArchiveKey.read(Path.of(file));
+            keys.putIfAbsent(old == null ? 0 : old.id(), old);
+        }
     }
 
     /** Reads the key file, if there is one, but does not access the archive yet. */
     public static Archive open(ArchiveUrl url, @Nullable Path keyFile) throws IOException {
-        return new Archive(url, url.open(), keyFile);
+        return open(url, keyFile, List.of());
+    }
+
+    /** @param oldKeyFiles further keys for reading, among which may be {@link #NO_KEY} */
+    public static Archive open(ArchiveUrl url, @Nullable Path keyFile, List<String> oldKeyFiles) throws IOException {
+        return new Archive(url, url.open(), keyFile, oldKeyFiles);
     }
 
     ArchiveUrl url() {
@@ -104,16 +146,17 @@ public final class Archive implements AutoCloseable {
     }
 
     /** Writes the records in parts of about {@code partBytes}, so that neither memory nor local disk limits their size. */
-    void write(Upload upload, Header header, BackupRecord.Cursor records, int partBytes, Sink sink) throws IOException {
-        ByteBuffer body = ByteBuffer.allocate(0);
+    void write(Upload upload, Header header, Body content, int partBytes, Sink sink) throws IOException {
+        BackupRecord.Cursor records = content.records;
+        ByteBuffer body = encode(content.digests);
         int number = 0;
         for (BackupRecord record = records.next(); record != null; record = records.next()) {
             byte[] stamp = record.stamp().encode();
             int bytes = RECORD_HEADER_BYTES + stamp.length + record.key().length + record.value().length;
-            if (body.position() > 0 && bytes > partBytes - body.position()) {
+            if (body.position() > DIGESTS_BYTES && bytes > partBytes - body.position()) {
                 Part part = new Part(upload, number++, false);
                 sink.put(part.name(), encode(part, header, body.flip()));
-                body.clear();
+                body.clear().position(DIGESTS_BYTES);
             }
             if (bytes > body.remaining()) {
                 body = ByteBuffer.allocate(Math.max(body.position() + bytes, Math.min(partBytes, 4 * body.capacity())))
@@ -143,15 +186,20 @@ public final class Archive implements AutoCloseable {
                 .array();
     }
 
+    private static ByteBuffer encode(Digests digests) {
+        KvHash hash = digests.hash == null ? new KvHash(0, 0, 0) : digests.hash;
+        return ByteBuffer.allocate(DIGESTS_BYTES)
+                .putInt(digests.from)
+                .putInt(digests.to)
+                .putLong(hash.revision())
+                .putLong(hash.compactedRevision())
+                .putInt(hash.hash());
+    }
+
     private byte[] encode(Part part, Header header, ByteBuffer records) throws IOException {
         byte[] prefix = prefix(part);
-        KvHash hash = header.hash == null ? new KvHash(0, 0, 0) : header.hash;
         ByteBuffer head = ByteBuffer.allocate(prefix.length + HEADER_BYTES + 2 * Long.BYTES * header.epochs.size());
-        head.put(prefix).putLong(header.compactedRevision);
-        head.putLong(hash.revision())
-                .putLong(hash.compactedRevision())
-                .putInt(hash.hash())
-                .putInt(header.epochs.size());
+        head.put(prefix).putLong(header.compactedRevision).putInt(header.epochs.size());
         header.epochs.forEach(epoch -> head.putLong(epoch.id()).putLong(epoch.index()));
         ByteBuffer body = records;
         if (key != null) {
@@ -178,19 +226,24 @@ public final class Archive implements AutoCloseable {
         byte[] prefix = prefix(part);
         byte[] file;
         try (InputStream in = store.open(part.name())) {
-            checkPrefix(part, prefix, in.readNBytes(prefix.length)); // first, because another file may have any size
+            byte[] found = in.readNBytes(prefix.length);
+            if (found.length > MAGIC.length && found[MAGIC.length] == OLD_VERSION) {
+                prefix[MAGIC.length] = OLD_VERSION;
+            }
+            checkPrefix(part, prefix, found); // first, because another file may have any size
             file = new SequenceInputStream(new ByteArrayInputStream(prefix), in).readAllBytes();
         } catch (NoSuchFileException e) {
             throw (IOException) new DamagedFileException(part, "is missing").initCause(e);
         }
         ByteBuffer in = ByteBuffer.wrap(file, prefix.length, file.length - prefix.length);
-        if (in.remaining() < HEADER_BYTES + Integer.BYTES || checksum(file) != in.getInt(file.length - Integer.BYTES)) {
+        if (in.remaining() < HEADER_BYTES + DIGESTS_BYTES + Integer.BYTES
+                || checksum(file) != in.getInt(file.length - Integer.BYTES)) {
             throw new DamagedFileException(part, "is truncated or altered: its checksum does not match");
         }
         long compactedRevision = in.limit(file.length - Integer.BYTES).getLong();
-        long hashRevision = in.getLong();
-        long hashCompactedRevision = in.getLong();
-        KvHash hash = new KvHash(in.getInt(), hashCompactedRevision, hashRevision);
+        Digests oldDigests = prefix[MAGIC.length] == OLD_VERSION
+                ? new Digests(HistoryDigest.NONE, HistoryDigest.NONE, readHash(in))
+                : null;
         int count = in.getInt();
         if (count < 1 || count > in.remaining() / (2 * Long.BYTES)) {
             throw new DamagedFileException(part, "is malformed");
@@ -198,8 +251,15 @@ public final class Archive implements AutoCloseable {
         List<Timeline.Start> epochs = Stream.generate(() -> new Timeline.Start(in.getLong(), in.getLong()))
                 .limit(count)
                 .toList();
-        Header header = new Header(compactedRevision, hashRevision == 0 ? null : hash, epochs);
-        return new Content(part, header, Arrays.copyOf(file, in.position()), in);
+        Header header = new Header(compactedRevision, epochs);
+        return new Content(part, header, oldDigests, Arrays.copyOf(file, in.position()), in);
+    }
+
+    private static @Nullable KvHash readHash(ByteBuffer in) {
+        long revision = in.getLong();
+        long compactedRevision = in.getLong();
+        int hash = in.getInt();
+        return revision == 0 ? null : new KvHash(hash, compactedRevision, revision);
     }
 
     private static void checkPrefix(Part part, byte[] expected, byte[] found) throws DamagedFileException {
@@ -216,33 +276,43 @@ public final class Archive implements AutoCloseable {
         }
     }
 
-    /** Also refuses a file without encryption if there is a key, because anybody could have written it. */
+    /** With a key, a file without encryption needs {@link #NO_KEY}, because anybody could have written it. */
+    boolean canRead(Upload upload) {
+        return keys.containsKey(upload.keyId());
+    }
+
     void requireKey(Upload upload) throws IOException {
-        if (upload.keyId() != keyId()) {
+        if (!canRead(upload)) {
             String problem = key == null
                     ? "is encrypted; pass its key with --backup-key-file"
                     : upload.keyId() == 0
-                            ? "is not encrypted; omit --backup-key-file"
-                            : "is encrypted with another key: its ID is %08x, not %08x"
+                            ? "is not encrypted; to accept that, add --backup-old-key-files=" + NO_KEY
+                            : "is encrypted with another key: its ID is %08x, not %08x; add it to --backup-old-key-files"
                                     .formatted(upload.keyId(), keyId());
             throw new IOException("the backup of " + upload.describe() + " " + problem);
         }
     }
 
-    /** Decrypts a file and returns its records. */
-    BackupRecord.Cursor records(Content content) throws IOException {
+    Body decrypt(Content content) throws IOException {
         requireKey(content.part.upload());
-        ByteBuffer body = key == null ? content.body : key.decrypt(content.headerBytes, content.body);
+        ArchiveKey used = keys.get(content.part.upload().keyId());
+        ByteBuffer body = used == null ? content.body : used.decrypt(content.headerBytes, content.body);
         if (body == null) {
             throw new DamagedFileException(content.part, "is altered: it cannot be decrypted");
         }
-        return () -> {
+        if (content.oldDigests == null && body.remaining() < DIGESTS_BYTES) {
+            throw new DamagedFileException(content.part, "is malformed");
+        }
+        Digests digests = content.oldDigests == null
+                ? new Digests(body.getInt(), body.getInt(), readHash(body))
+                : content.oldDigests;
+        return new Body(digests, () -> {
             try {
                 return body.hasRemaining() ? readRecord(body) : null;
             } catch (BufferUnderflowException | IndexOutOfBoundsException | IllegalArgumentException _) {
                 throw new DamagedFileException(content.part, "is malformed");
             }
-        };
+        });
     }
 
     private static BackupRecord readRecord(ByteBuffer in) {

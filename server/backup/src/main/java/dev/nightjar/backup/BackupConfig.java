@@ -7,23 +7,32 @@ package dev.nightjar.backup;
 import dev.nightjar.backup.storage.ArchiveUrl;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The settings of a member's continuous backup.
  *
  * @param keyFile null if files are not encrypted
+ * @param oldKeyFiles further keys for reading; see {@link Archive#open(ArchiveUrl, Path, List)}
  * @param interval between uploads of changes
  * @param baseInterval the age at which a base is replaced
  * @param retention how far back a restore must remain possible
+ * @param shutdownTimeout how long a member that stops tries to upload its last changes
  */
 public record BackupConfig(
         ArchiveUrl url,
         @Nullable Path keyFile,
+        List<String> oldKeyFiles,
         Duration interval,
         Duration baseInterval,
         Duration retention,
+        Duration shutdownTimeout,
         Restore restore) {
+
+    public boolean restoresAtStart() {
+        return restore != Restore.NEVER;
+    }
 
     /** Whether a sole member without data restores itself when it starts. */
     public enum Restore {

@@ -26,7 +26,19 @@ public final class Branch {
     /** A base and the deltas that follow it without a gap. */
     public record Chain(Entry base, List<Entry> deltas) {
         public Upload end() {
-            return (deltas.isEmpty() ? base : deltas.getLast()).upload();
+            return last().upload();
+        }
+
+        Entry last() {
+            return deltas.isEmpty() ? base : deltas.getLast();
+        }
+
+        /** Returns the IDs of its keys in the order of their first use, with 0 for no encryption. */
+        public List<Integer> keyIds() {
+            return entries().stream()
+                    .map(entry -> entry.upload().keyId())
+                    .distinct()
+                    .toList();
         }
 
         List<Entry> entries() {
@@ -71,7 +83,7 @@ public final class Branch {
         List<Chain> periods = new ArrayList<>();
         for (Entry base : bases(Entry::isComplete)) {
             Upload end = periods.isEmpty() ? null : periods.getLast().end();
-            if (end == null || base.upload().to() > end.to() || base.upload().keyId() != end.keyId()) {
+            if (end == null || base.upload().to() > end.to()) {
                 periods.add(chain(base, Long.MAX_VALUE, Entry::isComplete));
             }
         }
@@ -84,7 +96,7 @@ public final class Branch {
                 .toList();
     }
 
-    /** Follows a base until an index or a gap, in few deltas. They may overlap, but all have the key of the base. */
+    /** Follows a base until an index or a gap, in few deltas. They may overlap, and have different keys. */
     Chain chain(Entry base, long index, Predicate<Entry> usable) {
         List<Entry> chain = new ArrayList<>();
         int next = 0;
@@ -92,9 +104,7 @@ public final class Branch {
             long reached = end.upload().to();
             for (; next < deltas.size() && deltas.get(next).upload().from() <= reached; next++) {
                 Entry delta = deltas.get(next);
-                if (delta.upload().to() > end.upload().to()
-                        && delta.upload().keyId() == base.upload().keyId()
-                        && usable.test(delta)) {
+                if (delta.upload().to() > end.upload().to() && usable.test(delta)) {
                     end = delta;
                 }
             }

@@ -6,6 +6,7 @@ package dev.nightjar.backup;
 
 import dev.nightjar.backup.Upload.Part;
 import dev.nightjar.core.cluster.Timeline;
+import dev.nightjar.core.mvcc.RevisionClock;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
@@ -44,6 +45,10 @@ public final class Catalog {
 
         Part part(int number) {
             return new Part(upload, number, number == parts - 1);
+        }
+
+        Part lastPart() {
+            return part(parts - 1);
         }
 
         private Entry plus(Entry other) {
@@ -156,9 +161,7 @@ public final class Catalog {
         for (Entry entry : entries.reversed()) {
             if (entry.isFinished() && entry.upload.history() == tip.history() && entry.upload.epoch() == tip.epoch()) {
                 try {
-                    return new Lineage(
-                            tip.history(),
-                            archive.read(entry.part(entry.parts - 1)).header().epochs());
+                    return archive.read(entry.lastPart()).lineage();
                 } catch (Archive.DamagedFileException _) {
                     start = Math.min(start, entry.upload.from() + 1);
                 }
@@ -191,16 +194,13 @@ public final class Catalog {
         return matching.getFirst();
     }
 
-    /**
-     * Returns a revision above any that a client of these histories can have seen. It is a round number, so that members
-     * that are restored one after the other agree on it.
-     */
-    public long nextRevision() {
-        long step = 1_000_000_000;
-        long highest = entries.stream()
-                .mapToLong(entry -> entry.upload.revision())
+    /** Returns what must be added to the {@link RevisionClock} to exceed all revisions and Raft indexes of the archive. */
+    public long clockOffset(long nowMillis) {
+        return entries.stream()
+                .map(Entry::upload)
+                .mapToLong(upload ->
+                        RevisionClock.offset(Math.max(upload.revision(), upload.to()), upload.millis(), nowMillis))
                 .max()
                 .orElse(0);
-        return (Math.floorDiv(highest + step / 2, step) + 1) * step;
     }
 }

@@ -6,56 +6,45 @@ package dev.nightjar.backup;
 
 import dev.nightjar.backup.Archive.Content;
 import dev.nightjar.backup.Archive.DamagedFileException;
-import dev.nightjar.backup.Catalog.Entry;
 import dev.nightjar.core.backup.BackupRecord;
+import dev.nightjar.core.mvcc.HistoryDigest;
 import dev.nightjar.core.mvcc.KvHash;
 import java.io.IOException;
-import java.io.InterruptedIOException;
-import java.util.ArrayDeque;
+import java.util.List;
 import java.util.Objects;
-import java.util.Queue;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
-/** Reads the records of a chain up to a target, each revision once. Downloads a few files ahead. Not thread-safe. */
+/** Reads the records of a chain up to a target, each revision once, and checks its links. Not thread-safe. */
 final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
-    /** Most deltas are small, so that the latency of the store limits a restore. */
-    private static final int MAX_DOWNLOADS = 16;
-
-    private static final long MAX_BYTES_AHEAD = 4 << 20;
-
     private final Archive archive;
     private final RestoreTarget target;
     private final long indexBeforeTarget;
     private final LongConsumer onRead;
-    private final ExecutorService executor = Executors.newFixedThreadPool(
-            MAX_DOWNLOADS,
-            Thread.ofPlatform().name("nightjar-backup-download-", 0).daemon().factory());
-    private final Queue<Entry> remaining;
-    private final Queue<Download> downloads = new ArrayDeque<>();
-    private int nextPart;
+    private final Downloads downloads;
 
-    private @Nullable Content file;
-    private BackupRecord.Cursor records = () -> null;
+    private @Nullable OpenFile file;
 
-    /** The last upload that was read to its end, and its header. */
+    /** The last file of the last upload that was read to its end. */
     private @Nullable Content finished;
 
+    private int digest = HistoryDigest.NONE;
     private @Nullable KvHash hash;
     private long revision = 1;
     private long millis;
 
-    private record Download(Future<Content> content, long bytes) {}
+    /** @param check is shared by the files of an upload */
+    private record OpenFile(Content content, Archive.Body body, DigestCheck check) {
+        Upload.Part part() {
+            return content.part();
+        }
+    }
 
     /** @param onRead receives the size of each file */
     ChainReader(
             Archive archive, Branch.Chain chain, RestoreTarget target, long indexBeforeTarget, LongConsumer onRead) {
         this.archive = archive;
-        this.remaining = new ArrayDeque<>(chain.entries());
+        this.downloads = new Downloads(archive, chain.entries());
         this.target = target;
         this.indexBeforeTarget = indexBeforeTarget;
         this.onRead = onRead;
@@ -65,7 +54,7 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
     @Override
     public @Nullable BackupRecord next() throws IOException {
         while (true) {
-            BackupRecord record = records.next();
+            BackupRecord record = file == null ? null : file.body.records().next();
             if (record == null) {
                 if (!nextFile()) {
                     return null;
@@ -77,9 +66,13 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
                 millis = Math.max(millis, record.stamp().millis());
                 return record;
             }
-            if (record.isRevision()
-                    && record.revision()
-                            <= Objects.requireNonNull(finished).part().upload().revision()) {
+            if (!file.check.add(record)
+                    || (record.isRevision()
+                            && record.revision()
+                                    <= Objects.requireNonNull(finished)
+                                            .part()
+                                            .upload()
+                                            .revision())) {
                 continue; // the delta overlaps the previous upload
             }
             if (upload.to() > indexBeforeTarget && target.excludes(record, revision)) {
@@ -88,6 +81,7 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
                             "revision " + target.revision() + " has never existed: a restore has raised revision "
                                     + revision + " to " + record.revision());
                 }
+                checkRemainingRecords(file);
                 return null;
             }
             advance(record, file.part());
@@ -105,59 +99,53 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
         millis = record.stamp().millis();
     }
 
+    /** Only the end of a delta proves the records before the target. */
+    private void checkRemainingRecords(OpenFile first) throws IOException {
+        for (OpenFile open = first; ; open = open(open.check)) {
+            open.check.addAll(open.body.records());
+            if (open.part().isLast()) {
+                var _ = open.check.finish(open.part());
+                return;
+            }
+        }
+    }
+
     private boolean nextFile() throws IOException {
         if (file != null && file.part().isLast()) {
+            digest = file.check.finish(file.part());
             Upload upload = file.part().upload();
             if (!upload.isBase() && revision != upload.revision()) {
                 throw new DamagedFileException(file.part(), "does not end at the revision in its name");
             }
             revision = upload.revision();
-            hash = file.header().hash() == null ? hash : file.header().hash();
-            finished = file;
+            hash = file.body.digests().hash() == null
+                    ? hash
+                    : file.body.digests().hash();
+            finished = file.content;
+            file = null;
         }
-        startDownloads();
-        Download download = downloads.poll();
-        if (download == null) {
+        if (!downloads.hasNext()) {
             return false;
         }
-        startDownloads();
-        file = await(download.content);
-        onRead.accept(download.bytes);
-
-        if (finished != null && !lineageOf(file).contains(finished.part().upload())) {
-            throw new DamagedFileException(file.part(), "belongs to another branch than the file before it");
-        }
-        records = archive.records(file);
+        file = open(file == null ? null : file.check);
         return true;
     }
 
-    private static Lineage lineageOf(Content content) {
-        return new Lineage(content.part().upload().history(), content.header().epochs());
+    /** @param check null for the first file of an upload */
+    private OpenFile open(@Nullable DigestCheck check) throws IOException {
+        Downloads.Download download = downloads.next();
+        Content content = download.await();
+        onRead.accept(download.bytes());
+        if (finished != null && !content.lineage().contains(finished.part().upload())) {
+            throw new DamagedFileException(content.part(), "belongs to another branch than the file before it");
+        }
+        Archive.Body body = archive.decrypt(content);
+        return new OpenFile(content, body, check == null ? new DigestCheck(body.digests(), List.of(digest)) : check);
     }
 
-    private void startDownloads() {
-        while (!remaining.isEmpty()
-                && downloads.size() < MAX_DOWNLOADS
-                && downloads.stream().mapToLong(Download::bytes).sum() < MAX_BYTES_AHEAD) {
-            Entry entry = remaining.element();
-            Upload.Part part = entry.part(nextPart++);
-            downloads.add(new Download(executor.submit(() -> archive.read(part)), entry.bytes() / entry.parts()));
-            if (part.isLast()) {
-                remaining.remove();
-                nextPart = 0;
-            }
-        }
-    }
-
-    private static Content await(Future<Content> download) throws IOException {
-        try {
-            return download.get();
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new InterruptedIOException("interrupted while reading the backup");
-        } catch (ExecutionException e) {
-            throw e.getCause() instanceof IOException cause ? cause : new IOException(e.getCause());
-        }
+    /** Returns the digest at the end of the last upload that was read completely. */
+    int digest() {
+        return digest;
     }
 
     /** Returns the revision of the records so far. */
@@ -183,6 +171,6 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
 
     @Override
     public void close() {
-        executor.shutdownNow();
+        downloads.close();
     }
 }

@@ -30,8 +30,12 @@ record Lineage(long history, List<Timeline.Start> epochs) {
     }
 
     boolean contains(Upload upload) {
-        return upload.history() == history
-                && (upload.to() < epochs.getFirst().index() || includes(upload.epoch(), upload.to()));
+        return upload.history() == history && mayInclude(upload.epoch(), upload.to());
+    }
+
+    /** Like {@link #includes}, but also true for an index from before the oldest known epoch. */
+    boolean mayInclude(long epoch, long index) {
+        return index < epochs.getFirst().index() || includes(epoch, index);
     }
 
     /** Returns whether the lineage has an epoch, and has not left it before an index. */

@@ -27,8 +27,9 @@ final class Progress {
      *
      * @param index the end of the last upload
      * @param checkedIndex at least {@code index}; the entries between them change nothing that is backed up
+     * @param digest of the history at both; 0 if it is not known
      */
-    record Position(long history, long index, long revision, long checkedIndex) {}
+    record Position(long history, long index, long revision, long checkedIndex, int digest) {}
 
     Progress(long nowMillis) {
         brokenMillis = nowMillis;
@@ -99,7 +100,8 @@ final class Progress {
                     uploader.getHistory(),
                     uploader.getUploadedIndex(),
                     uploader.getUploadedRevision(),
-                    uploader.getCheckedIndex()));
+                    uploader.getCheckedIndex(),
+                    uploader.getUploadedDigest()));
         }
         restorableRevision = uploader.getRevision();
         pendingMillis = 0;
@@ -119,6 +121,7 @@ final class Progress {
                 : status.setHistory(position.history)
                         .setUploadedIndex(position.index)
                         .setUploadedRevision(position.revision)
-                        .setCheckedIndex(position.checkedIndex);
+                        .setCheckedIndex(position.checkedIndex)
+                        .setUploadedDigest(position.digest);
     }
 }

@@ -12,6 +12,7 @@ import dev.nightjar.core.backup.RecordRestore;
 import dev.nightjar.core.backup.RestoreSource;
 import dev.nightjar.core.backup.StoreRestore.RestoredState;
 import dev.nightjar.core.cluster.Timeline;
+import dev.nightjar.core.mvcc.HistoryDigest;
 import dev.nightjar.core.mvcc.KvHash;
 import dev.nightjar.core.stamp.Author;
 import dev.nightjar.core.stamp.Stamp;
@@ -20,14 +21,18 @@ import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Objects;
-import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Restores one point of a branch. Not thread-safe. */
@@ -69,8 +74,9 @@ public final class Restore {
      * The outcome of {@link #verify}.
      *
      * @param hash the newest hash that the server has recorded, which the restored store has too; null if there is none
+     * @param digest the digest of the server's history, which the restored changes reach too; 0 if there is none
      */
-    public record Verified(long keys, @Nullable KvHash hash) {}
+    public record Verified(long keys, @Nullable KvHash hash, int digest) {}
 
     public Restore(Archive archive, Branch branch, RestoreTarget target, Listener listener) {
         this.archive = archive;
@@ -85,16 +91,28 @@ public final class Restore {
      * @throws IOException if the target cannot be restored, or needs another key
      */
     public Chain plan() throws IOException {
-        Chain chain;
         try {
-            chain = branch.plan(target, entry -> !damaged.containsKey(entry.upload()));
+            return branch.plan(target, entry -> isIntact(entry) && archive.canRead(entry.upload()));
+        } catch (IOException e) {
+            for (Entry entry : planWithAnyKey().entries()) {
+                archive.requireKey(entry.upload());
+            }
+            throw e;
+        }
+    }
+
+    private Chain planWithAnyKey() throws IOException {
+        try {
+            return branch.plan(target, this::isIntact);
         } catch (IOException e) {
             throw damaged.isEmpty()
                     ? e
                     : new IOException(String.join("; ", damaged.values()) + ", so " + e.getMessage(), e);
         }
-        archive.requireKey(chain.base().upload());
-        return chain;
+    }
+
+    private boolean isIntact(Entry entry) {
+        return !damaged.containsKey(entry.upload());
     }
 
     /**
@@ -140,26 +158,20 @@ public final class Restore {
         };
     }
 
-    /** Returns the Raft index at which {@link #resume} expects the new member to start. */
-    public long resumeIndex() {
-        return Math.max(
-                        branch.newest().to(),
-                        branch.lineage().epochs().getLast().index())
-                + 1;
-    }
-
     /**
      * Restores the latest point for a member that takes over the branch. Before the member can start, the raised revision
      * is added to the branch as a delta in an epoch of its own. The chain thus continues without a new base, and a later
      * restore neither finds two histories nor uses a revision again.
+     *
+     * @param index the Raft index of the restored state, which must exceed all in the archive
      */
-    public <T, E extends Exception> Result<T> resume(long raisedRevision, long nowMillis, Destination<T, E> destination)
-            throws IOException, E {
+    public <T, E extends Exception> Result<T> resume(
+            long index, long raisedRevision, long nowMillis, Destination<T, E> destination) throws IOException, E {
         List<Timeline.Start> epochs = new ArrayList<>(branch.lineage().epochs());
-        long index = resumeIndex();
+        long epochIndex = Math.max(branch.newest().to(), epochs.getLast().index()) + 1;
         long millis = Math.max(nowMillis, branch.newest().millis());
         SecureRandom random = new SecureRandom();
-        epochs.add(new Timeline.Start(random.nextLong() | 1, index));
+        epochs.add(new Timeline.Start(random.nextLong() | 1, epochIndex));
         Upload upload = new Upload(
                 branch.lineage().history(),
                 epochs.getLast().id(),
@@ -170,62 +182,92 @@ public final class Restore {
                 millis,
                 archive.keyId(),
                 random.nextInt());
-        Archive.Header header = new Archive.Header(raisedRevision, null, List.copyOf(epochs));
+        Archive.Header header = new Archive.Header(raisedRevision, List.copyOf(epochs));
         epochs.add(new Timeline.Start(Timeline.UNKNOWN, index + 1));
-        return run(
-                raisedRevision,
-                source -> destination.write(new RestoreSource() {
-                    @Override
-                    public void writeHistory(RecordStore store, long revisionBump) throws IOException {
-                        source.writeHistory(store, revisionBump);
-                    }
+        BackupRecord raise = BackupRecord.raise(raisedRevision, new Stamp(millis, Author.UNKNOWN));
+        return read(reader -> destination.write(new RestoreSource() {
+            private final RestoreSource source =
+                    new RecordRestore(raised(reader, raisedRevision), reader::compactedRevision);
 
-                    @Override
-                    public void writeMetadata(RestoredState state) throws IOException {
-                        source.writeMetadata(state);
-                        state.continueHistory(epochs);
-                        Iterator<BackupRecord> raise = List.of(
-                                        BackupRecord.raise(raisedRevision, new Stamp(millis, Author.UNKNOWN)))
-                                .iterator();
-                        archive.write(
-                                upload,
-                                header,
-                                () -> raise.hasNext() ? raise.next() : null,
-                                Integer.MAX_VALUE,
-                                archive.store()::put);
-                    }
-                }));
+            @Override
+            public void writeHistory(RecordStore store, long revisionBump) throws IOException {
+                source.writeHistory(store, revisionBump);
+            }
+
+            @Override
+            public void writeMetadata(RestoredState state) throws IOException {
+                source.writeMetadata(state);
+                var digests = new Archive.Digests(reader.digest(), raise.addTo(reader.digest()), null);
+                state.continueHistory(epochs, digests.to());
+                var body = new Archive.Body(digests, new ArrayDeque<>(List.of(raise))::poll);
+                archive.write(upload, header, body, Integer.MAX_VALUE, archive.store()::put);
+            }
+        }));
     }
 
     /**
-     * Restores the target into a temporary directory and compares its hash with the server's. Then checks the files that
-     * this did not need.
+     * Restores the target into a temporary directory and compares its hash with the server's. Then checks all other
+     * files, and the links between them.
      *
      * @throws IOException if the hashes differ or a file is damaged
      */
     public Result<Verified> verify(Path scratchDirectory) throws IOException {
         Result<Verified> result = read(reader -> compareHash(reader, scratchDirectory));
-        Set<Entry> restored = Set.copyOf(plan().entries());
-        for (Entry entry : branch.entries()) {
-            try {
-                for (int i = 0; i < entry.parts() && !restored.contains(entry); i++) {
-                    Archive.Content content = archive.read(entry.part(i));
-                    if (entry.upload().keyId() == archive.keyId()) {
-                        var _ = archive.records(content);
-                    }
-                }
-            } catch (DamagedFileException e) {
-                boolean expiredSinceListing = entry.isComplete() && e.getCause() instanceof NoSuchFileException;
-                if (!expiredSinceListing) {
-                    damaged.put(e.upload, String.valueOf(e.getMessage()));
-                }
-            }
-        }
+        checkFiles();
+        branch.entries().reversed().stream()
+                .map(Entry::upload)
+                .filter(upload -> !archive.canRead(upload))
+                .findFirst()
+                .ifPresent(upload -> listener.onWarning("the files up to " + upload.describe()
+                        + " have another key, and only their checksums were verified"));
         if (!damaged.isEmpty()) {
             throw new IOException(result.describe() + " can be restored, but not all earlier points: "
                     + String.join("; ", damaged.values()));
         }
         return result;
+    }
+
+    private void checkFiles() throws IOException {
+        NavigableMap<Long, Integer> digests = new TreeMap<>(); // by the index at which an upload ends
+        try (Downloads downloads = new Downloads(archive, branch.entries())) {
+            for (Entry entry : branch.entries()) {
+                Upload upload = entry.upload();
+                Iterator<Downloads.Download> files =
+                        Stream.generate(downloads::next).limit(entry.parts()).iterator();
+                try {
+                    int digest =
+                            checkUpload(files, digests.tailMap(upload.from()).values());
+                    if (digest != HistoryDigest.NONE) {
+                        digests.put(upload.to(), digest);
+                    }
+                } catch (DamagedFileException e) {
+                    files.forEachRemaining(file -> file.content().cancel(false));
+                    boolean expiredSinceListing = entry.isComplete() && e.getCause() instanceof NoSuchFileException;
+                    if (!expiredSinceListing) {
+                        damaged.put(e.upload, String.valueOf(e.getMessage()));
+                    }
+                }
+            }
+        }
+    }
+
+    /** Returns the digest at the end of an upload. Without its key, verifies only checksums and returns none. */
+    private int checkUpload(Iterator<Downloads.Download> files, Collection<Integer> earlier) throws IOException {
+        DigestCheck check = null;
+        while (true) {
+            Archive.Content content = files.next().await();
+            Upload.Part part = content.part();
+            if (archive.canRead(part.upload())) {
+                Archive.Body body = archive.decrypt(content);
+                check = check == null ? new DigestCheck(body.digests(), earlier) : check;
+                if (!part.upload().isBase()) {
+                    check.addAll(body.records());
+                }
+            }
+            if (part.isLast()) {
+                return check == null ? HistoryDigest.NONE : check.finish(part);
+            }
+        }
     }
 
     private static Verified compareHash(ChainReader reader, Path scratchDirectory) throws IOException {
@@ -241,7 +283,7 @@ public final class Restore {
                 throw new IOException(
                         "the restored store differs from the server's: it has " + found + " instead of " + expected);
             }
-            return new Verified(scratch.store().keyCount(), expected);
+            return new Verified(scratch.store().keyCount(), expected, reader.digest());
         }
     }
 

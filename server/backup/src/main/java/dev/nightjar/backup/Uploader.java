@@ -9,10 +9,12 @@ import dev.nightjar.backup.Branch.Chain;
 import dev.nightjar.backup.Catalog.Entry;
 import dev.nightjar.backup.Progress.Position;
 import dev.nightjar.backup.Upload.Part;
+import dev.nightjar.common.fs.FileErrors;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.backup.BaseRecords;
 import dev.nightjar.core.backup.ChangeRecords;
 import dev.nightjar.core.cluster.Timeline;
+import dev.nightjar.core.mvcc.HistoryDigest;
 import dev.nightjar.core.mvcc.KvHash;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.Retention;
@@ -27,6 +29,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
+import java.util.OptionalInt;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -45,7 +48,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>One thread uploads deltas from the store's {@link Backlog}. Another lists the archive after some of them, uploads
  * a base if the newest chain is broken, old or long, and deletes expired files. Neither makes a request while nothing
- * changes.
+ * changes, unless the member restores itself at start: it must then notice a second server on its archive.
  */
 public final class Uploader implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Uploader.class);
@@ -67,6 +70,14 @@ public final class Uploader implements AutoCloseable {
     /** A store of this size is hashed in milliseconds, so that each delta can carry its hash. */
     private static final long MAX_HASHED_BYTES = 8 << 20;
 
+    /** A delta costs a restore one request, so a small base is replaced after fewer deltas than a large one. */
+    private static final int MIN_CHAIN_DELTAS = 2000;
+
+    private static final long BASE_BYTES_PER_DELTA = 8 << 10;
+
+    /** Servers overlap when one replaces the other, so the interval of probes starts short and grows to this. */
+    private static final long MAX_PROBE_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(30);
+
     private final BackupConfig config;
     private final Archive archive;
     private final Source source;
@@ -74,6 +85,7 @@ public final class Uploader implements AutoCloseable {
     private final MvccStore store;
     private final Progress progress;
     private final Expiry expiry;
+    private final ForkDetector forks;
     private final Worker deltas;
     private final Worker bases;
     private final SecureRandom random = new SecureRandom();
@@ -98,8 +110,12 @@ public final class Uploader implements AutoCloseable {
     private final AtomicLong bytesUntilListing = new AtomicLong();
     private volatile long listedNanos;
 
-    /** Confined to the delta thread. */
+    // Confined to the delta thread.
     private long nextDeltaNanos = System.nanoTime();
+    private long nextProbeNanos = System.nanoTime();
+
+    /** A base of release 0.3.0, which has no digest to prove its chain. Confined to the base thread. */
+    private @Nullable Upload unprovenBase;
 
     /**
      * The member whose state is backed up.
@@ -114,7 +130,7 @@ public final class Uploader implements AutoCloseable {
      *
      * @param handover how long a member fails before it lets another one try
      * @param chainBytes a chain ends when its deltas exceed both this size and its base
-     * @param chainDeltas it also ends with this number of deltas
+     * @param chainDeltas it also ends with this number of deltas, or with fewer if its base is small
      */
     record Limits(Duration handover, long chainBytes, int chainDeltas) {
         static final Limits DEFAULT = new Limits(Duration.ofSeconds(15), 128 << 20, 20_000);
@@ -133,6 +149,11 @@ public final class Uploader implements AutoCloseable {
         store = source.store;
         progress = new Progress(now());
         expiry = new Expiry(archive);
+        forks = new ForkDetector(
+                archive,
+                config.restoresAtStart(),
+                store::appliedIndex,
+                () -> source.registries.epochs().timeline().starts());
         Duration retryDelay = Collections.min(List.of(config.interval(), MAX_RETRY_DELAY));
         deltas = new Worker("nightjar-backup-deltas", retryDelay, this::uploadChanges);
         bases = new Worker("nightjar-backup-bases", retryDelay, this::maintain);
@@ -190,7 +211,7 @@ public final class Uploader implements AutoCloseable {
         return progress.status(now())
                 .setUrl(config.url().toString())
                 .setUploading(active)
-                .setError(error().isEmpty() ? expiry.error() : error())
+                .setError(!error().isEmpty() ? error() : isForked() ? forks.error() : expiry.error())
                 .setRank(handovers.get())
                 .build();
     }
@@ -198,6 +219,11 @@ public final class Uploader implements AutoCloseable {
     private String error() {
         String error = deltas.error();
         return error.isEmpty() ? bases.error() : error;
+    }
+
+    /** Returns whether this member is active, and its archive has moved on without it. */
+    public boolean isForked() {
+        return active && !forks.error().isEmpty();
     }
 
     public long uploadedBytes() {
@@ -254,6 +280,11 @@ public final class Uploader implements AutoCloseable {
         do {
             retainBacklog();
         } while (active && step(headIndex, due, startNanos));
+        Position position = progress.position();
+        if (config.restoresAtStart() && active && !flushing && position != null && startNanos - nextProbeNanos >= 0) {
+            forks.probe(position.history(), true);
+            nextProbeNanos = System.nanoTime() + Math.min((startNanos - activatedNanos) / 4, MAX_PROBE_INTERVAL_NANOS);
+        }
         long untilDue = nextDeltaNanos - System.nanoTime();
         return Math.min(
                 CHECK_NANOS, untilDue > 0 || !due ? untilDue : config.interval().toNanos());
@@ -275,11 +306,14 @@ public final class Uploader implements AutoCloseable {
         }
         try (ChangeRecords changes =
                 ChangeRecords.open(store, from.checkedIndex(), from.revision(), due ? source.partBytes / 2 : 1)) {
-            if (changes == null) {
+            if (changes == null || !changes.continues(from.digest())) {
                 progress.markPending(now());
                 gap = from;
                 bases.wake();
-                throw new IOException("this member no longer has the changes after revision " + from.revision());
+                throw new IOException((changes == null
+                                ? "this member no longer has the changes after revision "
+                                : "the archive differs from the history of this member at revision ")
+                        + from.revision());
             }
             ChangeRecords.Range range = changes.range();
             if (range.isEmpty() && !behindBase) {
@@ -287,7 +321,8 @@ public final class Uploader implements AutoCloseable {
                         from.history(),
                         from.index(),
                         from.revision(),
-                        range.end().appliedIndex()));
+                        range.end().appliedIndex(),
+                        from.digest()));
                 return true;
             }
             // A change has a time in the future if the clock has been set back.
@@ -309,16 +344,37 @@ public final class Uploader implements AutoCloseable {
         LOG.atWarn()
                 .addKeyValue("after-revision", from.revision())
                 .addKeyValue("revision", head.revision())
-                .log("the changes since the last upload are gone; the backup continues with a new base");
+                .log("no delta can follow the last upload; the backup continues with a new base");
         progress.skip(positionAt(from.history(), head), now());
     }
 
     private static Position positionAt(long history, FrameInfo state) {
-        return new Position(history, state.appliedIndex(), state.revision(), state.appliedIndex());
+        return new Position(history, state.appliedIndex(), state.revision(), state.appliedIndex(), state.digest());
     }
 
-    private static Position positionAfter(Upload upload) {
-        return new Position(upload.history(), upload.to(), upload.revision(), upload.to());
+    private Position positionAfter(Part last) {
+        Upload upload = last.upload();
+        return new Position(
+                upload.history(),
+                upload.to(),
+                upload.revision(),
+                upload.to(),
+                readDigest(last).orElse(HistoryDigest.NONE));
+    }
+
+    /** A file that cannot be read must not hold up the backup. A restore still checks its link to the next delta. */
+    private OptionalInt readDigest(Part part) {
+        try {
+            return archive.canRead(part.upload())
+                    ? OptionalInt.of(
+                            archive.decrypt(archive.read(part)).digests().to())
+                    : OptionalInt.empty();
+        } catch (IOException e) {
+            LOG.atWarn()
+                    .addKeyValue("error", FileErrors.describe(e))
+                    .log("cannot compare the backup with the history of this member");
+            return OptionalInt.empty();
+        }
     }
 
     private void uploadDelta(Position from, ChangeRecords changes) throws IOException {
@@ -341,14 +397,15 @@ public final class Uploader implements AutoCloseable {
         KvHash hash = store.sizeBytes() <= MAX_HASHED_BYTES ? hash(end.revision(), deltas::isStopped) : null;
         archive.write(
                 upload,
-                new Archive.Header(end.compactedRevision(), hash, lineage.epochs()),
-                changes,
+                new Archive.Header(end.compactedRevision(), lineage.epochs()),
+                new Archive.Body(new Archive.Digests(changes.startDigest(), end.digest(), hash), changes),
                 source.partBytes,
                 (name, content) -> {
                     put(name, content);
                     deltas.onSuccess();
                     bytesUntilListing.addAndGet(-content.length);
                 });
+        forks.probe(from.history(), false); // first, so that a shutdown waits for it
         progress.advance(positionAt(from.history(), end));
         if (!range.isEmpty() && (deltasUntilListing.decrementAndGet() <= 0 || bytesUntilListing.get() <= 0)) {
             bases.wake();
@@ -401,41 +458,39 @@ public final class Uploader implements AutoCloseable {
         boolean atGap = before != null && before.equals(gap);
         Catalog catalog = list(part -> part.upload().isBase());
         Lineage lineage = lineage(before == null ? findHistory(catalog) : before.history());
+        forks.onListed(catalog, lineage.history());
         Predicate<Part> isExpired =
                 expiry.select(catalog, lineage, now() - config.retention().toMillis());
         List<String> expired = new ArrayList<>();
-        AtomicReference<@Nullable Upload> lastDelta = new AtomicReference<>();
+        AtomicReference<@Nullable Part> lastDelta = new AtomicReference<>();
         Chain chain = listChain(findBase(catalog, lineage), lineage, part -> {
             if (expired.size() < Expiry.MAX_DELETIONS && isExpired.test(part)) {
                 expired.add(part.name());
             }
             Upload upload = part.upload();
-            Upload last = lastDelta.get();
+            Part last = lastDelta.get();
             if (part.isLast()
-                    && !upload.isBase()
+                    && (!upload.isBase() || upload.keyId() != archive.keyId())
                     && lineage.contains(upload)
-                    && (last == null || last.to() < upload.to())) {
-                lastDelta.set(upload);
+                    && (last == null || last.upload().to() < upload.to())) {
+                lastDelta.set(part);
             }
         });
         Upload end = chain == null ? null : chain.end();
-        if (end != null && (before == null || atGap)) {
-            Upload last = lastDelta.get();
-            if (before == null && last != null && canContinue(last, end)) {
-                baseIndex = end.to();
-                progress.advance(positionAfter(last));
-            } else {
-                progress.advance(positionAfter(end));
+        if (before == null) {
+            progress.advance(findStart(chain, lastDelta.get(), lineage.history()));
+        } else if (atGap) {
+            if (chain != null) {
+                progress.advance(positionAfter(chain.last().lastPart()));
             }
-        } else if (before == null) {
-            progress.advance(positionAt(lineage.history(), store.published()));
-        }
-        if (before != null && atGap) {
             skipGap(before);
         }
         deltas.wake();
         boolean unbroken = progress.onListed(end, before == null ? 0 : before.index(), now());
-        boolean needsBase = chain == null || !unbroken || isFull(chain);
+        boolean needsBase = chain == null
+                || !unbroken
+                || isFull(chain)
+                || chain.base().upload().equals(unprovenBase);
         if (needsBase && Objects.requireNonNull(progress.position()).index() > store.appliedIndex()) {
             // Its base could not close the gap.
             throw new IOException("this member has not yet applied what the previous uploader had reached");
@@ -454,12 +509,35 @@ public final class Uploader implements AutoCloseable {
         return needsBase || again;
     }
 
-    /** Returns whether a base has overtaken the last delta, and this member still has the changes between them. */
-    private boolean canContinue(Upload delta, Upload base) {
-        if (delta.to() >= base.to() || base.to() > store.appliedIndex() || delta.keyId() != archive.keyId()) {
+    /**
+     * Returns where the first delta starts: at the end of the chain, or earlier if that makes more points restorable.
+     *
+     * @param last the last delta or upload with another key, which a base may have overtaken
+     */
+    private Position findStart(@Nullable Chain chain, @Nullable Part last, long history) {
+        FrameInfo head = store.published();
+        if (chain == null) {
+            return last != null && hasChanges(last.upload(), head.appliedIndex())
+                    ? positionAfter(last)
+                    : positionAt(history, head);
+        }
+        if (head.digest() != HistoryDigest.NONE
+                && readDigest(chain.base().lastPart()).equals(OptionalInt.of(HistoryDigest.NONE))) {
+            unprovenBase = chain.base().upload();
+        }
+        if (last != null && hasChanges(last.upload(), chain.end().to())) {
+            baseIndex = chain.end().to();
+            return positionAfter(last);
+        }
+        return positionAfter(chain.last().lastPart());
+    }
+
+    /** Returns whether an index follows an upload, and this member still has the changes between them. */
+    private boolean hasChanges(Upload after, long index) {
+        if (after.to() >= index || index > store.appliedIndex()) {
             return false;
         }
-        try (ChangeRecords changes = ChangeRecords.open(store, delta.to(), delta.revision(), 1)) {
+        try (ChangeRecords changes = ChangeRecords.open(store, after.to(), after.revision(), 1)) {
             return changes != null;
         }
     }
@@ -477,7 +555,7 @@ public final class Uploader implements AutoCloseable {
             if (upload.keyId() == archive.keyId()) {
                 newest = entry;
             } else if (newest != null && newest.upload().to() < upload.to() && upload.to() <= store.appliedIndex()) {
-                newest = null; // it will expire in favor of this base, which deltas with another key cannot continue
+                newest = null; // it will expire in favor of this base, which needs another key
             }
         }
         return newest;
@@ -520,7 +598,11 @@ public final class Uploader implements AutoCloseable {
         List<Entry> own = catalog.entries().stream()
                 .filter(entry -> lineage.contains(entry.upload()))
                 .toList();
-        Chain chain = new Branch("", lineage, own).chain(base, Long.MAX_VALUE, Entry::isComplete);
+        Chain chain = new Branch("", lineage, own)
+                .chain(
+                        base,
+                        Long.MAX_VALUE,
+                        entry -> entry.isComplete() && entry.upload().keyId() == archive.keyId());
         bytesUntilListing.set(base.bytes() + Math.max(limits.chainBytes, base.bytes()) - chain.bytes());
         return chain;
     }
@@ -532,7 +614,10 @@ public final class Uploader implements AutoCloseable {
         }
         long ageMillis = Math.abs(uploadMillis() - chain.base().upload().millis());
         return bytesUntilListing.get() <= 0
-                || chain.deltas().size() >= limits.chainDeltas
+                || chain.deltas().size()
+                        >= Math.min(
+                                limits.chainDeltas,
+                                Math.max(MIN_CHAIN_DELTAS, chain.base().bytes() / BASE_BYTES_PER_DELTA))
                 || ageMillis >= config.baseInterval().toMillis()
                 || ageMillis >= config.retention().toMillis();
     }
@@ -561,8 +646,8 @@ public final class Uploader implements AutoCloseable {
             try {
                 archive.write(
                         upload,
-                        new Archive.Header(end.compactedRevision(), hash, lineage.epochs()),
-                        records,
+                        new Archive.Header(end.compactedRevision(), lineage.epochs()),
+                        new Archive.Body(new Archive.Digests(end.digest(), end.digest(), hash), records),
                         source.partBytes,
                         (name, content) -> putBasePart(records, name, content));
             } catch (IOException | RuntimeException e) {
@@ -599,23 +684,42 @@ public final class Uploader implements AutoCloseable {
 
     // ---- Shutdown
 
-    /** Waits until everything is backed up, an attempt fails or the timeout has passed. Does nothing unless active. */
-    public void flush(Duration timeout) {
+    /**
+     * Retries until everything is backed up. Does nothing unless active.
+     *
+     * @return false if changes remain after the timeout
+     */
+    public boolean flush(Duration timeout) {
         long index = store.appliedIndex();
-        long failures = deltas.failures() + bases.failures();
-        long deadlineNanos = System.nanoTime() + timeout.toNanos();
+        long startNanos = System.nanoTime();
         flushing = true;
+        deltas.hurry();
+        bases.hurry();
         while (active && !progress.isBackedUp(index)) {
-            if (deltas.failures() + bases.failures() > failures || System.nanoTime() - deadlineNanos > 0) {
-                LOG.atWarn()
-                        .addKeyValue("backup-revision", status().getRevision())
-                        .addKeyValue("revision", store.publishedRevision())
-                        .log("stopping before all changes are backed up");
-                return;
+            if (System.nanoTime() - startNanos > timeout.toNanos()) {
+                logRemaining();
+                return false;
             }
             deltas.wake();
             deltas.pause(TimeUnit.MILLISECONDS.toNanos(10));
         }
+        return true;
+    }
+
+    private void logRemaining() {
+        long backedUp = status().getRevision();
+        long revision = store.publishedRevision();
+        String missing = backedUp == 0
+                ? "possibly all revisions: no complete backup is known"
+                : backedUp < revision
+                        ? "revisions " + (backedUp + 1) + " to " + revision
+                        : "changes of leases, users or roles after revision " + revision;
+        LOG.atError()
+                .addKeyValue("missing", missing)
+                .addKeyValue("backup-revision", backedUp)
+                .addKeyValue("revision", revision)
+                .addKeyValue("error", error().isEmpty() ? "--backup-shutdown-timeout has passed" : error())
+                .log("stopping before all changes are backed up");
     }
 
     /** Stops uploading. Must be called before the store is closed. */

@@ -25,12 +25,14 @@ final class Worker {
     private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
 
     private static final long LOG_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(1);
+    private static final Duration MIN_RETRY_DELAY = Duration.ofMillis(250);
     private static final Duration JOIN_TIMEOUT = Duration.ofMillis(500);
 
     private final Thread thread;
     private final Task task;
     private final Duration retryDelay;
     private final Semaphore wakeups = new Semaphore(0);
+    private final CountDownLatch hurried = new CountDownLatch(1);
     private final CountDownLatch stopped = new CountDownLatch(1);
     private final AtomicLong failures = new AtomicLong();
 
@@ -103,7 +105,14 @@ final class Worker {
                     .setCause(expected ? null : failure)
                     .log("backup failed; retrying");
         }
-        pause(retryDelay.toNanos());
+        long minNanos = Math.min(retryDelay.toNanos(), MIN_RETRY_DELAY.toNanos());
+        pause(minNanos);
+        await(hurried, retryDelay.toNanos() - minNanos);
+    }
+
+    /** Shortens the delay after a failure, from now on. */
+    void hurry() {
+        hurried.countDown();
     }
 
     /** Records that a part of the task has succeeded. Worker thread only. */
@@ -114,8 +123,12 @@ final class Worker {
 
     /** Waits unless the worker is stopped. */
     void pause(long nanos) {
+        await(stopped, nanos);
+    }
+
+    private static void await(CountDownLatch latch, long nanos) {
         try {
-            var _ = stopped.await(nanos, TimeUnit.NANOSECONDS);
+            var _ = latch.await(nanos, TimeUnit.NANOSECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
@@ -141,6 +154,7 @@ final class Worker {
 
     void stop() {
         stopped.countDown();
+        hurry();
         wake();
     }
 

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.nightjar.api.v1.BackupStatus;
 import dev.nightjar.backup.storage.ArchiveUrl;
 import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.mvcc.RevisionClock;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -52,6 +53,8 @@ abstract class ArchiveFixture implements Restore.Listener {
     @Nullable
     Path keyFile;
 
+    List<String> oldKeyFiles = List.of();
+    BackupConfig.Restore restoreMode = BackupConfig.Restore.NEVER;
     Uploader.Limits limits = Uploader.Limits.DEFAULT;
 
     private final Deque<AutoCloseable> resources = new ArrayDeque<>();
@@ -82,9 +85,11 @@ abstract class ArchiveFixture implements Restore.Listener {
         return closeLater(new TestMember(directory.resolve(name), clock));
     }
 
-    /** Encrypts with a key that is derived from a word. */
+    /** Encrypts with a key that is derived from a word, unless that is empty. */
     final void useKey(String secret) throws IOException {
-        keyFile = Files.writeString(directory.resolve(secret + ".key"), secret.repeat(32) + "\n");
+        keyFile = secret.isEmpty()
+                ? null
+                : Files.writeString(directory.resolve(secret + ".key"), secret.repeat(32) + "\n");
     }
 
     final void advanceClock(Duration duration) {
@@ -103,10 +108,11 @@ abstract class ArchiveFixture implements Restore.Listener {
 
     /** Returns an uploader that is not active yet. */
     final Uploader newUploader(TestMember source, Duration interval) throws IOException {
-        var config = new BackupConfig(url, keyFile, interval, BASE_INTERVAL, RETENTION, BackupConfig.Restore.NEVER);
+        var config = new BackupConfig(
+                url, keyFile, oldKeyFiles, interval, BASE_INTERVAL, RETENTION, Duration.ZERO, restoreMode);
         return closeLater(new Uploader(
                 config,
-                new Archive(url, faults, keyFile),
+                new Archive(url, faults, keyFile, oldKeyFiles),
                 new Uploader.Source(source.store(), source.registries(), clock::get, PART_BYTES),
                 limits));
     }
@@ -181,7 +187,7 @@ abstract class ArchiveFixture implements Restore.Listener {
     // ---- Files
 
     final Archive archive() throws IOException {
-        return Archive.open(url, keyFile);
+        return Archive.open(url, keyFile, oldKeyFiles);
     }
 
     final Catalog catalog() throws IOException {
@@ -215,6 +221,22 @@ abstract class ArchiveFixture implements Restore.Listener {
 
     final Restore restore(RestoreTarget target) throws IOException {
         return new Restore(archive(), catalog().select(null), target, this);
+    }
+
+    final long nextRevision(long nowMillis) throws IOException {
+        return RevisionClock.at(nowMillis) + catalog().clockOffset(nowMillis);
+    }
+
+    /** Returns a member that has restored itself at start. */
+    final TestMember resume(String name) throws IOException {
+        long revision = nextRevision(clock.addAndGet(10));
+        return closeLater(restore(RestoreTarget.LATEST)
+                .resume(
+                        revision,
+                        revision,
+                        clock.get(),
+                        source -> TestMember.restore(directory.resolve(name), clock, source, revision))
+                .written());
     }
 
     /** Restores a target with its revision and history. The caller closes the result. */

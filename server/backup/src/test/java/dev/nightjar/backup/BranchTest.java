@@ -115,14 +115,9 @@ class BranchTest extends ArchiveFixture {
         RestoreTarget original = RestoreTarget.ofRevision(putAndBackUp(member, "2"));
         TestMember resumed = member;
         for (int i = 1; i <= 3; i++) {
-            Restore restore = restore(RestoreTarget.LATEST);
-            Path data = directory.resolve("resumed" + i);
-            resumed = closeLater(restore.resume(
-                            catalog().nextRevision(),
-                            clock.addAndGet(10),
-                            source -> TestMember.restore(data, clock, source, restore.resumeIndex()))
-                    .written());
-            assertThat(resumed.revision()).isEqualTo(i * 1_000_000_000L);
+            long seen = resumed.revision();
+            resumed = resume("resumed" + i);
+            assertThat(resumed.revision()).isGreaterThan(seen);
             if (i > 1) { // the first one is lost before it uploads anything
                 putAndBackUp(resumed, "resumed" + i);
             }
@@ -162,7 +157,11 @@ class BranchTest extends ArchiveFixture {
         RestoreTarget beforeSecond = new RestoreTarget(0, clock.get());
 
         restore(RestoreTarget.LATEST)
-                .resume(catalog().nextRevision(), 1000, source -> ScratchStore.restore(directory, source, 0))
+                .resume(
+                        nextRevision(1000),
+                        nextRevision(1000),
+                        1000,
+                        source -> ScratchStore.restore(directory, source, 0))
                 .written()
                 .close();
 

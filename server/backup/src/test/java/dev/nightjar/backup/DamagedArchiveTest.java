@@ -30,7 +30,7 @@ class DamagedArchiveTest extends ArchiveFixture {
         CUT_AT_THE_END("is truncated or altered"),
         FLIPPED_BIT("is truncated or altered"),
         APPENDED_BYTE("is truncated or altered"),
-        NEWER_FORMAT("is altered, or from a newer release: it has format 2"),
+        NEWER_FORMAT("is altered, or from a newer release: it has format 3"),
         JUNK("is not a backup file"),
         OTHER_CLUSTER("is altered, or the copy of another backup file");
 
@@ -51,7 +51,7 @@ class DamagedArchiveTest extends ArchiveFixture {
                     case CUT_AT_THE_END -> Arrays.copyOf(bytes, bytes.length - 1);
                     case FLIPPED_BIT -> flip(bytes, bytes.length - 10, 1);
                     case APPENDED_BYTE -> Arrays.copyOf(bytes, bytes.length + 1);
-                    case NEWER_FORMAT -> flip(bytes, 8, 3);
+                    case NEWER_FORMAT -> flip(bytes, 8, 1);
                     case JUNK -> "<html>Not found</html>".getBytes(UTF_8);
                     case OTHER_CLUSTER -> deltaOfAnotherCluster();
                 });
@@ -187,10 +187,9 @@ class DamagedArchiveTest extends ArchiveFixture {
     }
 
     @Test
-    void verify_finds_a_wrong_value_by_the_hash() throws IOException {
-        putAndBackUp(member, "1");
+    void verify_finds_a_wrong_value_in_a_base_by_the_hash() throws IOException {
         putAndBackUp(member, "value");
-        Path file = file(deltas().getFirst());
+        Path file = file(bases().getFirst());
         byte[] bytes = Files.readAllBytes(file);
         int offset = new String(bytes, StandardCharsets.ISO_8859_1).indexOf("value");
         Files.write(file, withValidChecksum(flip(bytes, offset, 1)));
@@ -220,7 +219,8 @@ class DamagedArchiveTest extends ArchiveFixture {
         useKey("right");
         putAndBackUp(member, "2");
 
-        assertRestoreFails(plain).hasMessageEndingWith("is not encrypted; omit --backup-key-file");
+        assertRestoreFails(plain)
+                .hasMessageEndingWith("is not encrypted; to accept that, add --backup-old-key-files=none");
         useKey("wrong");
         assertRestoreFails(RestoreTarget.LATEST).hasMessageContaining("is encrypted with another key");
         keyFile = null;
@@ -261,5 +261,23 @@ class DamagedArchiveTest extends ArchiveFixture {
             assertThat(List.of("key-in-", "value-in-", "user-in-", "hash-of-", "client"))
                     .allMatch(text -> content.contains(text) != encrypted);
         });
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"value", "hash-of-alice", "AAAAAAAA"})
+    void wrong_value_password_or_lease_in_a_delta_fails_every_restore_that_reads_it(String text) throws IOException {
+        long lastGood = putAndBackUp(member, "1");
+        member.grant(0x4141414141414141L, 60);
+        member.addUser("alice");
+        long within = member.put("key", "value");
+        putAndBackUp(member, "2");
+        Path file = file(deltas().getFirst());
+        byte[] bytes = Files.readAllBytes(file);
+        Files.write(
+                file, withValidChecksum(flip(bytes, new String(bytes, StandardCharsets.ISO_8859_1).indexOf(text), 1)));
+
+        assertRestoreFails(RestoreTarget.LATEST)
+                .hasMessageContaining("does not hold the changes that the server has applied");
+        assertLastGoodPoint(RestoreTarget.ofRevision(within), lastGood);
     }
 }

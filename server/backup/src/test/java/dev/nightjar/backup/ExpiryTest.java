@@ -165,9 +165,10 @@ class ExpiryTest extends ArchiveFixture {
 
     @Test
     void reading_a_base_back_does_not_delay_the_first_delta() throws IOException {
-        putAndBackUp(member, "1");
+        member.putMany(80);
+        backUp(member);
         advanceClock(RETENTION);
-        faults.block("open .*");
+        faults.block("open .*part");
 
         member.put("key", "2");
         start(member);

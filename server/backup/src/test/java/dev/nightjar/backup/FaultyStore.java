@@ -82,6 +82,12 @@ final class FaultyStore implements ObjectStore {
     }
 
     @Override
+    public List<String> children(String directory, String startAfter) throws IOException {
+        intercept("children " + directory);
+        return store.children(directory, startAfter);
+    }
+
+    @Override
     public void delete(String name) throws IOException {
         intercept("delete " + name);
         store.delete(name);

@@ -10,10 +10,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.core.mvcc.MvccStore;
 import java.io.IOException;
 import java.io.InputStream;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Objects;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -91,5 +93,21 @@ class FormatTest extends ArchiveFixture {
                         .written()
                         .hash())
                 .isNotNull();
+    }
+
+    @Test
+    void member_restores_itself_from_format_1_and_starts_a_chain_with_digests() throws IOException {
+        unpack("format-1.txt");
+        advanceClock(Duration.ofMinutes(1));
+        TestMember resumed = resume("resumed");
+        putAndBackUp(resumed, "1");
+        inspect(resumed);
+        putAndBackUp(resumed, "2");
+
+        assertThat(bases()).hasSize(2);
+        assertRestores(resumed, catalog().select(null), RestoreTarget.LATEST);
+        assertThat(restore(RestoreTarget.LATEST).verify(directory).written().digest())
+                .isNotZero()
+                .isEqualTo(resumed.store().published().digest());
     }
 }

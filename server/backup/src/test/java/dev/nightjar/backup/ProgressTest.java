@@ -13,11 +13,11 @@ class ProgressTest {
     @Test
     void restorable_revision_does_not_fall_while_deltas_catch_up_with_a_base() {
         Progress progress = new Progress(1);
-        progress.advance(new Position(1, 10, 10, 10));
+        progress.advance(new Position(1, 10, 10, 10, 0));
         assertThat(progress.onListed(new Upload(1, 1, true, 30, 30, 30, 1, 0, 0), 10, 2))
                 .isTrue();
 
-        progress.advance(new Position(1, 20, 20, 20));
+        progress.advance(new Position(1, 20, 20, 20, 0));
 
         assertThat(progress.status(3).getRevision()).isEqualTo(30);
     }

@@ -266,7 +266,7 @@ class RestoreTest extends ArchiveFixture {
     void raised_revision_keeps_the_keys_and_compacts_the_history() throws IOException {
         commands().forEach(Runnable::run);
         backUp(member);
-        long raised = catalog().nextRevision();
+        long raised = 1_000_000_000;
 
         try (ScratchStore restored = restore(RestoreTarget.LATEST)
                 .run(raised, source -> ScratchStore.restore(directory, source, 0))

@@ -161,6 +161,13 @@ final class TestMember implements AutoCloseable {
         return copy;
     }
 
+    /** Like {@link #copy}, but the copy stays in this member's term, so that no epoch tells their histories apart. */
+    TestMember copyWithinTerm(Path target) throws IOException {
+        TestMember copy = copy(target);
+        copy.term = term;
+        return copy;
+    }
+
     /** Expects the history of another member up to a revision. */
     void inheritHistory(TestMember origin, long revision) {
         changes.putAll(origin.changes.headMap(revision, true));

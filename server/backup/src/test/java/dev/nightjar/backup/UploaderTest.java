@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.LongPredicate;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -128,7 +129,7 @@ class UploaderTest extends ArchiveFixture {
         member.putMany(40);
 
         member.compactAndMerge();
-        uploader.flush(Duration.ofMillis(20));
+        assertThat(uploader.flush(Duration.ofMillis(20))).isFalse();
 
         assertThat(member.store().compaction().indexCompactedRevision()).isEqualTo(member.revision());
         assertThat(uploader.status().getLagMs()).isPositive();
@@ -255,19 +256,55 @@ class UploaderTest extends ArchiveFixture {
     }
 
     @Test
-    void changed_key_leads_to_a_new_base_and_each_period_needs_its_key() throws IOException {
-        useKey("old");
-        putAndBackUp(member, "1");
-        RestoreTarget old = RestoreTarget.ofRevision(putAndBackUp(member, "2"));
-        useKey("new");
-        putAndBackUp(member, "3");
+    void flush_outlasts_an_outage() throws IOException {
+        member.put("key", "1");
+        Uploader uploader = start(member);
+        faults.fail(".*");
+        member.put("key", "2");
+
+        var flushed = CompletableFuture.supplyAsync(() -> uploader.flush(Duration.ofSeconds(30)));
+        await(() -> assertThat(uploader.failures()).isGreaterThan(10));
+        faults.heal();
+
+        assertThat(flushed.join()).isTrue();
+        assertRestores(RestoreTarget.LATEST);
+    }
+
+    /** An empty word stands for no encryption. */
+    @ParameterizedTest
+    @CsvSource({"old, new, 0", "old, new, 1", "'', new, 1", "old, '', 1"})
+    void changed_key_leads_to_a_new_base_and_loses_no_point(String before, String after, int deltas)
+            throws IOException {
+        useKey(before);
+        String oldKey = keyFile == null ? Archive.NO_KEY : keyFile.toString();
+        long first = putAndBackUp(member, "1");
+        for (int i = 0; i < deltas; i++) {
+            putAndBackUp(member, "2");
+        }
+        RestoreTarget between = RestoreTarget.ofRevision(member.put("key", "not uploaded with the old key"));
+        useKey(after);
+        long base = putAndBackUp(member, "3");
         putAndBackUp(member, "4");
 
-        assertThat(catalog().select(null).periods()).hasSize(2);
-        assertRestoresFrom(old.revision() + 1);
-        assertRestoreFails(old).hasMessageContaining("is encrypted with another key");
-        useKey("old");
-        assertRestores(old);
+        assertRestoresFrom(base);
+        assertRestoreFails(between).hasMessageContaining("encrypted");
+        oldKeyFiles = List.of(oldKey);
+        assertRestoresFrom(first);
+        assertThat(catalog().select(null).periods()).hasSize(1);
+    }
+
+    @Test
+    void member_without_data_turns_encryption_on_even_if_it_is_lost_before_its_base() throws IOException {
+        RestoreTarget plain = RestoreTarget.ofRevision(putAndBackUp(member, "1"));
+        useKey("new");
+        oldKeyFiles = List.of(Archive.NO_KEY);
+        resume("lost");
+        TestMember resumed = resume("resumed");
+        putAndBackUp(resumed, "2");
+
+        assertRestores(plain);
+        oldKeyFiles = List.of();
+        assertRestores(resumed, catalog().select(null), RestoreTarget.LATEST);
     }
 
     @Test

@@ -61,7 +61,7 @@ class BootstrapTest {
     /** Bootstraps three members, writes to them, and stops them once all have applied everything. */
     private List<String> runCluster(int beforeSnapshot, int afterSnapshot) throws Exception {
         for (MemberId member : MEMBERS) {
-            RaftFiles.bootstrap(config(member), RaftFiles.Origin.FIRST, snapshot -> {
+            RaftFiles.bootstrap(config(member), RaftFiles.Origin.FIRST, 0, snapshot -> {
                 Files.writeString(
                         Files.createDirectories(snapshot.resolve("nested")).resolve("commands"), "given\n");
                 Files.writeString(snapshot.resolve("index"), Long.toString(RaftFiles.Origin.FIRST.index()));
@@ -106,7 +106,7 @@ class BootstrapTest {
         MemberId last = MEMBERS.getLast();
         for (int run = 0; run < 2; run++) {
             RaftFiles.forceNewCluster(
-                    config(last), List.of(ByteBuffer.wrap(("alone " + run).getBytes(StandardCharsets.UTF_8))));
+                    config(last), 0, List.of(ByteBuffer.wrap(("alone " + run).getBytes(StandardCharsets.UTF_8))));
             expected.add("alone " + run);
             for (int start = 0; start < 2; start++) {
                 try (Consensus consensus = start(last, Transport.none())) {

@@ -35,7 +35,7 @@ class SingleMemberTest {
 
     @Test
     void bootstrapped_member_keeps_its_initial_state() throws Exception {
-        RaftFiles.bootstrap(config(), RaftFiles.Origin.FIRST, snapshot -> {
+        RaftFiles.bootstrap(config(), RaftFiles.Origin.FIRST, 0, snapshot -> {
             Path nested = Files.createDirectories(snapshot.resolve("nested"));
             Files.writeString(nested.resolve("commands"), "given\n");
             Files.writeString(snapshot.resolve("index"), Long.toString(RaftFiles.Origin.FIRST.index()));

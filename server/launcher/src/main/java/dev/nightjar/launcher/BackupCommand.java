@@ -21,8 +21,8 @@ import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.MemberInitializer;
+import dev.nightjar.server.node.datadir.StartingPoint;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -30,8 +30,10 @@ import java.io.UncheckedIOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -66,6 +68,13 @@ final class BackupCommand extends Subcommand {
         @Option(names = "--backup-key-file", paramLabel = "FILE", description = "The key of an encrypted backup.")
         private @Nullable Path keyFile;
 
+        @Option(
+                names = "--backup-old-key-files",
+                paramLabel = "FILE",
+                split = ",",
+                description = "Earlier keys; 'none' accepts files without encryption.")
+        private List<String> oldKeyFiles = new ArrayList<>();
+
         ArchiveCommand(PrintStream out, PrintStream err) {
             this.out = out;
             this.err = err;
@@ -83,7 +92,7 @@ final class BackupCommand extends Subcommand {
             }
             Logging.startOnStderr(LogLevel.ERROR, ServerConfig.LogFormat.CONSOLE);
             Runtime.getRuntime().addShutdownHook(new Thread(this::deleteScratch));
-            try (Archive archive = Archive.open(location, keyFile)) {
+            try (Archive archive = Archive.open(location, keyFile, oldKeyFiles)) {
                 run(archive, Catalog.list(archive));
             } finally {
                 endProgress();
@@ -156,9 +165,8 @@ final class BackupCommand extends Subcommand {
                         + count(branch.entries().size() - bases, "delta") + ", " + SnapshotCommand.formatSize(bytes));
                 long end = -1;
                 for (Branch.Chain period : branch.periods()) {
-                    int key = period.end().keyId();
                     out.println("  from " + period.base().upload().describe() + " to "
-                            + period.end().describe() + (key == 0 ? "" : ", key %08x".formatted(key)));
+                            + period.end().describe() + describeKeys(period.keyIds()));
                     end = Math.max(end, period.end().to());
                 }
                 if (end < branch.newest().to()) {
@@ -172,6 +180,14 @@ final class BackupCommand extends Subcommand {
         }
     }
 
+    private static String describeKeys(List<Integer> ids) {
+        return ids.equals(List.of(0))
+                ? ""
+                : ids.stream()
+                        .map(id -> id == 0 ? Archive.NO_KEY : "%08x".formatted(id))
+                        .collect(Collectors.joining(", then ", ", key ", ""));
+    }
+
     private static String count(long number, String noun) {
         return number + " " + noun + (number == 1 ? "" : "s");
     }
@@ -180,7 +196,7 @@ final class BackupCommand extends Subcommand {
             name = "verify",
             description = {
                 "Restores the latest point to scratch space, and compares its hash with the server's.",
-                "Also reads all other files. Exits with code 1 if anything is damaged."
+                "Also reads all other files, and checks that each continues the one before. Exits with code 1 if anything is damaged."
             })
     private static final class VerifyCommand extends ArchiveCommand {
         @Option(names = "--history", paramLabel = "NAME", description = "The history to verify. Default: all.")
@@ -206,12 +222,7 @@ final class BackupCommand extends Subcommand {
                 for (int i = 1; i < periods.size(); i++) {
                     Upload end = periods.get(i - 1).end();
                     Upload start = periods.get(i).base().upload();
-                    onWarning(
-                            end.keyId() != start.keyId()
-                                    ? "the files up to " + end.describe()
-                                            + " have another key, and only their checksums were verified"
-                                    : "no point between " + end.describe() + " and " + start.describe()
-                                            + " can be restored");
+                    onWarning("no point between " + end.describe() + " and " + start.describe() + " can be restored");
                 }
                 out.println("history " + branch.name() + ": restored "
                         + count(result.written().keys(), "key") + " at " + result.describe());
@@ -221,6 +232,12 @@ final class BackupCommand extends Subcommand {
                                 ? "  hash " + Integer.toUnsignedString(hash.hash()) + " at revision " + hash.revision()
                                         + " matches the server's"
                                 : "  the server has recorded no hash since it restored itself");
+                int digest = result.written().digest();
+                out.println(
+                        digest == 0
+                                ? "  release 0.3.0 has recorded no digests, so later changes are checked by checksums alone"
+                                : "  digest %08x of all changes up to revision %d matches the server's"
+                                        .formatted(digest, result.revision()));
             }
         }
 
@@ -267,7 +284,7 @@ final class BackupCommand extends Subcommand {
                 names = "--bump-revision",
                 paramLabel = "N",
                 description =
-                        "Add N to the revision and compact, so that caches reload; 0 keeps the revision and the history. Default: up to the next billion.")
+                        "Add N to the revision and compact, so that caches reload; 0 keeps the revision and the history. Default: above all revisions of the archive and of earlier restores.")
         private @Nullable Long bump;
 
         @Option(names = "--mark-compacted", hidden = true)
@@ -294,8 +311,13 @@ final class BackupCommand extends Subcommand {
             Branch branch = catalog.select(history);
             Restore restore = new Restore(archive, branch, target, this);
             Branch.Chain chain = restore.plan();
-            long raised = bump == null ? catalog.nextRevision() : 0;
-            long added = bump == null ? 0 : bump;
+            long now = System.currentTimeMillis();
+            StartingPoint start = bump == null
+                    ? StartingPoint.ofBackup(
+                            catalog.clockOffset(now),
+                            snapshot == null ? bootstrap.members().size() : 1,
+                            now)
+                    : StartingPoint.ofRestore(bump, now);
             Path path = snapshot == null ? member.dataDir() : snapshot;
             if (target.revision() == 0
                     && at != null
@@ -303,7 +325,7 @@ final class BackupCommand extends Subcommand {
                 onWarning("the backup has no change after " + branch.newest().describe());
             }
             if (snapshot == null) {
-                member.initializer(bootstrap.identity(), bootstrap.members()).requireEmpty();
+                member.initializer(bootstrap).requireEmpty();
             } else if (Files.exists(snapshot)) {
                 throw new FileAlreadyExistsException(snapshot.toString());
             }
@@ -314,33 +336,30 @@ final class BackupCommand extends Subcommand {
                 out.println("deltas:   " + chain.deltas().size() + ", up to "
                         + chain.end().describe());
                 out.println("download: " + SnapshotCommand.formatSize(chain.bytes()));
-                out.println("revision: "
-                        + (raised > 0 ? "raised to " + raised : added > 0 ? "raised by " + added : "kept"));
+                out.println("revision: " + describeRaise(start, start.revision()));
                 out.println("output:   " + path);
                 return;
             }
-            // Members that were restored to different points must not form a cluster.
-            long point = bootstrap.members().size() == 1
-                    ? 0
-                    : Objects.hash(
-                            chain.end().history(),
-                            target.millis(),
-                            target.revision(),
-                            target.equals(RestoreTarget.LATEST) ? chain.end().to() : 0,
-                            raised,
-                            added);
-            Identity identity = new Identity(
-                    bootstrap.identity().clusterId() ^ point,
-                    bootstrap.identity().memberId());
             Restore.Result<MemberInitializer.Restored> result = restore.run(
-                    raised,
+                    start.revision(),
                     source -> snapshot == null
-                            ? member.initializer(identity, bootstrap.members()).restore(source, added)
-                            : saveSnapshot(source, added, path));
+                            ? member.initializer(bootstrap).restore(source, start)
+                            : saveSnapshot(source, start.revisionBump(), path));
             endProgress();
             long revision = result.written().revision();
             out.println("restored " + count(result.written().keys(), "key") + " at " + result.describe() + " into "
-                    + path + (revision == result.revision() ? "" : "; the revision is raised to " + revision));
+                    + path
+                    + (revision == result.revision() ? "" : "; the revision is " + describeRaise(start, revision)));
+        }
+
+        /** @param revision the result, or 0 if it is not known yet */
+        private static String describeRaise(StartingPoint start, long revision) {
+            if (start.deferredOffset().isPresent()) {
+                return "raised when the cluster starts";
+            }
+            return revision > 0
+                    ? "raised to " + revision
+                    : start.revisionBump() > 0 ? "raised by " + start.revisionBump() : "kept";
         }
 
         private RestoreTarget target() {

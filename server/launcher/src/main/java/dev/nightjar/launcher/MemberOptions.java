@@ -4,16 +4,13 @@
  */
 package dev.nightjar.launcher;
 
-import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.InitialCluster;
 import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.MemberInitializer;
 import java.nio.file.Path;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
@@ -57,8 +54,9 @@ final class MemberOptions {
         return Path.of(dataDir.isEmpty() ? name + ".etcd" : dataDir);
     }
 
-    MemberInitializer initializer(Identity identity, List<Member> members) {
-        return new MemberInitializer(dataDir(), walDir.isEmpty() ? null : Path.of(walDir), identity, members);
+    MemberInitializer initializer(Bootstrap bootstrap) {
+        return new MemberInitializer(
+                dataDir(), walDir.isEmpty() ? null : Path.of(walDir), bootstrap.identity(), bootstrap.members());
     }
 
     /** Applies a server's defaults and checks to the member options. */

@@ -16,6 +16,7 @@ import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.Version;
 import dev.nightjar.server.node.datadir.MemberInitializer;
+import dev.nightjar.server.node.datadir.StartingPoint;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -78,7 +79,7 @@ final class RestoreCommand extends Subcommand {
         }
         Logging.startOnStderr(LogLevel.ERROR, ServerConfig.LogFormat.CONSOLE);
         Bootstrap bootstrap = memberOptions.bootstrap(this);
-        MemberInitializer member = memberOptions.initializer(bootstrap.identity(), bootstrap.members());
+        MemberInitializer member = memberOptions.initializer(bootstrap);
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment file = MappedFiles.map(snapshot, arena);
             MemorySegment database = skipHashCheck ? file : verifyChecksum(file);
@@ -91,7 +92,8 @@ final class RestoreCommand extends Subcommand {
             MemberInitializer.Restored restored;
             try (ProgressBar progress = ProgressBar.ofBytes(err, "Restoring", database.byteSize())) {
                 restored = member.restore(
-                        StoreRestore.from(Database.open(database, progress::add), Version.ETCD), revisionBump);
+                        StoreRestore.from(Database.open(database, progress::add), Version.ETCD),
+                        StartingPoint.ofRestore(revisionBump, System.currentTimeMillis()));
             }
             out.println("restored " + restored.keys() + " keys at revision " + restored.revision() + " into "
                     + memberOptions.dataDir());

@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.stream.Stream;
@@ -56,7 +57,8 @@ final class ServerProcess {
      *
      * @param httpUrls the HTTP-only client listeners; empty if {@code clientUrls} serve both gRPC and HTTP
      * @param stopped completes with the reason if the server stops by itself
-     * @param close stops the server and returns once its files are synced and its ports are released
+     * @param close stops the server and returns once its files are synced and its ports are released; false if
+     *     changes are missing from the backup
      */
     record RunningServer(
             String memberId,
@@ -65,7 +67,7 @@ final class ServerProcess {
             List<ServerUrl> metricsUrls,
             List<ServerUrl> peerUrls,
             CompletionStage<Throwable> stopped,
-            Runnable close) {}
+            BooleanSupplier close) {}
 
     /** Starts a real server. */
     static final class NightjarLauncher implements Launcher {
@@ -87,7 +89,10 @@ final class ServerProcess {
                     server.metricsUrls(),
                     server.peerUrls(),
                     server.stopped(),
-                    server::close);
+                    () -> {
+                        server.close();
+                        return !server.isBackupIncomplete();
+                    });
         }
 
         private static void checkTemporaryDirectory(ServerConfig config) {
@@ -160,8 +165,12 @@ final class ServerProcess {
         RunningServer server = running.get();
         if (server != null) {
             logShutdown("closing etcd server");
-            server.close().run();
+            boolean complete = server.close().getAsBoolean();
             logShutdown("closed etcd server");
+            if (!complete) {
+                exit.accept(Main.EXIT_FAILURE);
+                return;
+            }
         }
         exitBySignal.accept(signal);
     }

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.launcher;
 
+import dev.nightjar.api.etcdserverpb.StatusRequest;
+import dev.nightjar.api.etcdserverpb.StatusResponse;
 import static com.google.protobuf.ByteString.copyFromUtf8;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -50,7 +52,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("full")
 class BackupCommandTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
-    private static final long RAISED = 1_000_000_000;
     private static final long LEASE = 7;
     private static final String TIME = "\\(\\d{4}-\\d\\d-\\d\\dT[^)]+\\)";
 
@@ -180,6 +181,25 @@ class BackupCommandTest {
         return out.toString(UTF_8);
     }
 
+    private long printedRevision() {
+        long revision = Long.parseLong(out.toString(UTF_8).strip().replaceAll(".* raised to ", ""));
+        assertThat(revision).isGreaterThanOrEqualTo(1_000_000_000);
+        return revision;
+    }
+
+    private static StatusResponse status(NightjarServer server) throws Exception {
+        return StatusResponse.parseFrom(call(server, "Maintenance/Status", StatusRequest.newBuilder()));
+    }
+
+    /** Asserts that all counters of a restored server exceed those of its predecessor, and returns its revision. */
+    private static long assertIsAhead(NightjarServer server, StatusResponse before) throws Exception {
+        StatusResponse now = status(server);
+        assertThat(now.getRaftTerm()).isGreaterThan(before.getRaftTerm());
+        assertThat(now.getRaftIndex()).isGreaterThan(before.getRaftIndex());
+        assertThat(server.compactedRevision()).isGreaterThan(before.getHeader().getRevision() + 1);
+        return now.getHeader().getRevision();
+    }
+
     private String errors() {
         return err.toString(UTF_8);
     }
@@ -212,17 +232,34 @@ class BackupCommandTest {
     void restore_raises_the_revision_and_keeps_keys_attached_to_their_leases() throws Exception {
         assertThat(succeeded(backup("restore", "--data-dir=" + data)))
                 .startsWith("restored 3 keys at revision 4 (")
-                .contains(" into " + data + "; the revision is raised to " + RAISED);
+                .contains(" into " + data + "; the revision is raised to ");
+long raised = printedRevision();
 
         try (NightjarServer server = start(data, Map.of())) {
-            assertServes(server, RAISED, "a", "b", "c");
-            assertThat(server.compactedRevision()).isEqualTo(RAISED);
+            assertServes(server, raised, "a", "b", "c");
+            assertThat(server.compactedRevision()).isEqualTo(raised);
             call(server, "Lease/LeaseRevoke", LeaseRevokeRequest.newBuilder().setID(LEASE));
-            assertServes(server, RAISED + 1, "a", "b");
+            assertServes(server, raised + 1, "a", "b");
         }
         assertThat(backup("restore", "--data-dir=" + data)).isEqualTo(1);
         assertThat(errors()).contains("not empty");
         succeeded(run("store", "verify", "--data-dir=" + data));
+    }
+
+    @Test
+    void second_restore_is_ahead_of_the_first_although_the_archive_knows_nothing_of_it() throws Exception {
+        StatusResponse first;
+        succeeded(backup("restore", "--data-dir=" + data));
+        try (NightjarServer server = start(data, Map.of())) {
+            put(server, "d", 0);
+            first = status(server);
+        }
+
+        succeeded(backup("restore", "--data-dir=" + directory.resolve("better"), "--at=3"));
+
+        try (NightjarServer server = start(directory.resolve("better"), Map.of())) {
+            assertServes(server, assertIsAhead(server, first), "a", "b");
+        }
     }
 
     @Test
@@ -244,7 +281,7 @@ class BackupCommandTest {
 
         assertThat(succeeded(backup("restore", "--data-dir=" + data, "--at=3", "--dry-run")))
                 .contains("target:   revision 3", "base:     revision 1 (", ", up to revision 3 (")
-                .contains("revision: raised to " + RAISED, "output:   " + data);
+                .contains("revision: raised to ", "output:   " + data);
         assertThat(files(directory)).isEqualTo(before);
 
         succeeded(backup("restore", "--data-dir=" + data));
@@ -256,13 +293,14 @@ class BackupCommandTest {
     void snapshot_can_be_restored_and_is_not_overwritten() throws Exception {
         Path snapshot = directory.resolve("snapshot.db");
         succeeded(backup("restore", "--snapshot=" + snapshot, "--at=3"));
+long raised = printedRevision();
         assertThat(backup("restore", "--snapshot=" + snapshot)).isEqualTo(1);
         assertThat(directory.toFile().list()).containsExactlyInAnyOrder("archive", "snapshot.db");
 
         succeeded(run("snapshot", "restore", snapshot.toString(), "--data-dir=" + data));
 
         try (NightjarServer server = start(data, Map.of())) {
-            assertServes(server, RAISED, "a", "b");
+            assertServes(server, raised, "a", "b");
         }
     }
 
@@ -282,13 +320,13 @@ class BackupCommandTest {
     }
 
     @Test
-    void members_form_a_cluster_only_if_they_are_restored_to_the_same_point() throws Exception {
+    void members_of_a_cluster_get_their_ids_from_the_flags() throws Exception {
         Identity first = restoreMember("a", 1, "3");
         Identity second = restoreMember("b", 2, "3");
 
         assertThat(second.memberId()).isNotEqualTo(first.memberId());
         assertThat(second.clusterId()).isEqualTo(first.clusterId());
-        assertThat(restoreMember("b", 2, "2").clusterId()).isNotEqualTo(first.clusterId());
+        assertThat(out.toString(UTF_8)).contains("the revision is raised when the cluster starts");
     }
 
     @ParameterizedTest
@@ -376,15 +414,19 @@ class BackupCommandTest {
                 .hasMessageContaining("truncated");
         Files.write(delta, intact);
 
+long raised;
+StatusResponse restarted;
         try (NightjarServer server = start(data, backupFlags(archive, "always"))) {
-            assertServes(server, RAISED, "a", "b", "c");
+raised = server.compactedRevision();
+            assertServes(server, raised, "a", "b", "c");
             put(server, "d", 0);
         }
         try (NightjarServer server = start(data, backupFlags(archive, "always"))) {
-            assertServes(server, RAISED + 1, "a", "b", "c", "d");
+            assertServes(server, raised + 1, "a", "b", "c", "d");
+restarted = status(server);
         }
         try (NightjarServer server = start(directory.resolve("next"), backupFlags(archive, "if-exists"))) {
-            assertServes(server, 2 * RAISED, "a", "b", "c", "d");
+            assertServes(server, assertIsAhead(server, restarted), "a", "b", "c", "d");
         }
 
         assertThat(succeeded(backup("list"))).containsOnlyOnce("history ").contains(": 1 base, ");

@@ -21,6 +21,7 @@ import dev.nightjar.core.mvcc.WriteTxn;
 import dev.nightjar.core.storage.log.SegmentLog;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.MemberInitializer;
+import dev.nightjar.server.node.datadir.StartingPoint;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -164,7 +165,8 @@ class SnapshotCommandTest {
         StoreRestore backup = StoreRestore.from(database, "3.7.0");
         var member = new MemberInitializer(target, null, new Identity(1, new MemberId(1)), List.of());
 
-        assertThatThrownBy(() -> member.restore(backup, 0)).hasMessageContaining("was moved, deleted or replaced");
+        assertThatThrownBy(() -> member.restore(backup, StartingPoint.ofRestore(0, 0)))
+                .hasMessageContaining("was moved, deleted or replaced");
 
         assertThat(run("store", "verify", "--data-dir=" + target)).isZero();
     }

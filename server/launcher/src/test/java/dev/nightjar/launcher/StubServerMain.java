@@ -23,7 +23,7 @@ final class StubServerMain {
             redirected.println("a printed line");
             List<ServerUrl> clientUrls = List.of(new ServerUrl(ServerUrl.Scheme.HTTP, "127.0.0.1", 1, ""));
             return new ServerProcess.RunningServer(
-                    "1", clientUrls, List.of(), List.of(), List.of(), new CompletableFuture<>(), () -> {});
+                    "1", clientUrls, List.of(), List.of(), List.of(), new CompletableFuture<>(), () -> true);
         };
         Logging.flushOnExit();
         Main main = new Main(launcher, System.out, System.err);

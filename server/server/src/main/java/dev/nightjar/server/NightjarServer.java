@@ -27,6 +27,7 @@ import java.net.SocketAddress;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -65,6 +66,7 @@ public final class NightjarServer implements AutoCloseable {
     private final Object closeLock = new Object();
 
     private boolean closed;
+    private volatile boolean backupIncomplete;
 
     /** The optional outputs of a server; null if disabled. */
     record Exporters(
@@ -217,10 +219,16 @@ public final class NightjarServer implements AutoCloseable {
         Duration grace = config.raft().electionTimeout().multipliedBy(2).plusSeconds(5);
         stop(() -> clientListener.drain(grace, loops.all().getFirst()), () -> {
             if (backup != null && failure() == null) {
-                backup.flush();
+                backupIncomplete =
+                        !backup.flush(Objects.requireNonNull(config.backup()).shutdownTimeout());
             }
             node.tryTransferLeadership();
         });
+    }
+
+    /** Returns whether {@link #close} has given up on changes that this member should have backed up. */
+    public boolean isBackupIncomplete() {
+        return backupIncomplete;
     }
 
     /** Like {@link #close}, but without draining calls or transferring leadership, which approximates a crash. */

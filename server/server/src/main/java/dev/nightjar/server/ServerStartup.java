@@ -239,7 +239,7 @@ final class ServerStartup {
         BackupConfig backup = config.backup();
         if (backup != null) {
             try {
-                archive = Archive.open(backup.url(), backup.keyFile());
+                archive = Archive.open(backup.url(), backup.keyFile(), backup.oldKeyFiles());
             } catch (IOException e) {
                 throw new StartupException("invalid --backup-key-file: " + e.getMessage(), e);
             }
@@ -277,7 +277,7 @@ final class ServerStartup {
             initializer.bootstrap();
         } else if (archive != null
                 && backup != null
-                && backup.restore() != BackupConfig.Restore.NEVER
+                && backup.restoresAtStart()
                 && !Identity.existsIn(member.dataDir())) {
             try {
                 StartupRestore.run(
@@ -288,7 +288,8 @@ final class ServerStartup {
             bootstrap = Bootstrapper.resolve(config);
         }
         if (config.cluster().forceNew() && Identity.existsIn(member.dataDir())) {
-            MemberInitializer.forceNewCluster(member.dataDir(), member.walDir());
+            MemberInitializer.forceNewCluster(
+                    member.dataDir(), member.walDir(), environment.clock().millis());
         }
         return bootstrap;
     }

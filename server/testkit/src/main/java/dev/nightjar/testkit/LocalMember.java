@@ -15,6 +15,7 @@ import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.node.datadir.MemberInitializer;
 import dev.nightjar.server.node.datadir.MemberRemovedException;
+import dev.nightjar.server.node.datadir.StartingPoint;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
 import dev.nightjar.wire.EventLoops;
 import io.netty.channel.EventLoop;
@@ -280,8 +281,9 @@ public final class LocalMember {
         removed = false;
         try {
             Bootstrap bootstrap = Bootstrapper.resolve(config);
+            // Without a time all members get the same term, so that none causes a second election.
             var _ = new MemberInitializer(dataDirectory(), null, bootstrap.identity(), bootstrap.members())
-                    .restore(StoreRestore.empty(), afterRevision);
+                    .restore(StoreRestore.empty(), StartingPoint.ofRestore(afterRevision, 0));
         } catch (BootstrapException | IOException | UnusableFilesException e) {
             throw new StartupException("cannot recreate " + this + ": " + e.getMessage(), e);
         }

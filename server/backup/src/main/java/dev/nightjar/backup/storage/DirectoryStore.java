@@ -8,6 +8,7 @@ import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.OwnerOnlyFiles;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.AccessDeniedException;
@@ -25,10 +26,12 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.ObjLongConsumer;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * Stores files in a directory, which other processes and foreign files may share. A file is written under a unique
@@ -150,6 +153,22 @@ final class DirectoryStore implements ObjectStore {
             }
         } else if (attributes.isRegularFile()) {
             visitor.accept(name, attributes.size());
+        }
+    }
+
+    @Override
+    public List<String> children(String directory, String startAfter) throws IOException {
+        Path path = root.resolve(directory);
+        try (Stream<Path> paths = Files.list(path)) {
+            return paths.map(child -> String.valueOf(child.getFileName()))
+                    .filter(name -> name.compareTo(startAfter) > 0)
+                    .toList();
+        } catch (NoSuchFileException | NotDirectoryException _) {
+            return List.of();
+        } catch (IOException e) {
+            throw failure("list", path, e);
+        } catch (UncheckedIOException e) {
+            throw failure("list", path, Objects.requireNonNull(e.getCause()));
         }
     }
 

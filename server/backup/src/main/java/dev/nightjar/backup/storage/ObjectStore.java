@@ -6,6 +6,7 @@ package dev.nightjar.backup.storage;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.util.List;
 import java.util.function.ObjLongConsumer;
 
 /**
@@ -29,6 +30,15 @@ public interface ObjectStore extends AutoCloseable {
      * @throws java.nio.file.NoSuchFileException if the directory or the bucket does not exist
      */
     void list(ObjLongConsumer<String> visitor) throws IOException;
+
+    /**
+     * Returns the files and directories that are directly in a directory, in any order; none if it does not exist.
+     *
+     * @param directory empty, or ends with a slash
+     * @param startAfter only names that sort after this one are returned
+     * @return names without any slash
+     */
+    List<String> children(String directory, String startAfter) throws IOException;
 
     /** Deletes a file, if it exists. */
     void delete(String name) throws IOException;

@@ -12,6 +12,7 @@ import java.net.UnknownHostException;
 import java.nio.file.NoSuchFileException;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Supplier;
@@ -35,8 +36,10 @@ import software.amazon.awssdk.retries.StandardRetryStrategy;
 import software.amazon.awssdk.retries.api.BackoffStrategy;
 import software.amazon.awssdk.retries.api.RetryStrategy;
 import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.CommonPrefix;
 import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
 import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
+import software.amazon.awssdk.services.s3.model.S3Object;
 
 /** The only class that uses the AWS SDK. Its exceptions must pass through {@link #sanitize}. Thread-safe. */
 final class S3Bucket {
@@ -118,6 +121,21 @@ final class S3Bucket {
         // Unboxing also rejects a response that is not a listing, which would otherwise look like an empty one.
         boolean truncated = response.isTruncated();
         return new Page(sizes, truncated ? Objects.requireNonNull(response.nextContinuationToken()) : null);
+    }
+
+    List<String> children(String prefix, String startAfter) {
+        return client
+                .listObjectsV2Paginator(request -> request.bucket(bucket)
+                        .prefix(prefix)
+                        .delimiter("/")
+                        .startAfter(startAfter.isEmpty() ? null : prefix + startAfter))
+                .stream()
+                .flatMap(page -> Stream.concat(
+                        page.contents().stream().map(S3Object::key),
+                        page.commonPrefixes().stream().map(CommonPrefix::prefix)))
+                .map(key -> key.substring(prefix.length()).replace("/", ""))
+                .filter(name -> name.compareTo(startAfter) > 0)
+                .toList();
     }
 
     void delete(String key) {

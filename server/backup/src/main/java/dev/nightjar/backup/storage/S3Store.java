@@ -11,6 +11,7 @@ import java.io.InputStream;
 import java.io.InterruptedIOException;
 import java.nio.file.NoSuchFileException;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
@@ -99,6 +100,11 @@ final class S3Store implements ObjectStore {
             });
             next = page.nextToken();
         } while (next != null);
+    }
+
+    @Override
+    public List<String> children(String directory, String startAfter) throws IOException {
+        return call("list", directory, () -> bucket().children(location.prefix() + directory, startAfter));
     }
 
     @Override

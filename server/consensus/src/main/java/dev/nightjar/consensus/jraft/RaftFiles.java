@@ -50,8 +50,11 @@ public final class RaftFiles {
      * Creates the files of a member of a new cluster: a snapshot of {@code state} at {@code origin}, and an
      * empty log that starts after it. Members that join later receive the initial state as a snapshot. All initial
      * members must be bootstrapped with the same origin, state and voters.
+     *
+     * @param minTerm the member's current term if it exceeds that of the origin; it may differ between members
      */
-    public static void bootstrap(ConsensusConfig config, Origin origin, InitialState state) throws IOException {
+    public static void bootstrap(ConsensusConfig config, Origin origin, long minTerm, InitialState state)
+            throws IOException {
         Path snapshot = SnapshotFiles.path(config.snapshotDirectory(), origin.index());
         FileSystem files = config.environment().fileSystem();
         files.createDirectories(snapshot);
@@ -62,7 +65,7 @@ public final class RaftFiles {
                 .forEach(voter -> meta.addPeers(PeerIds.peerOf(voter).toString()));
         SnapshotFiles.writeMetadata(files, snapshot, meta.build());
 
-        if (!openVote(config).persistTerm(origin.term())) {
+        if (!openVote(config).persistTerm(Math.max(minTerm, origin.term()))) {
             throw new IOException("cannot write the vote file in " + config.snapshotDirectory());
         }
         try (RaftLog log = openLog(config)) {
@@ -77,10 +80,13 @@ public final class RaftFiles {
      * {@code --force-new-cluster}. On its next start it elects itself and commits its entire log. The other members
      * must never be started again, because they could form a quorum without it.
      *
+     * <p>The entries get a new term, because the old one may have other entries at the same indexes.
+     *
      * @param commands appended before the configuration entry, so that a crash cannot leave the member alone without
      *     them
      */
-    public static void forceNewCluster(ConsensusConfig config, List<ByteBuffer> commands) throws IOException {
+    public static void forceNewCluster(ConsensusConfig config, long minTerm, List<ByteBuffer> commands)
+            throws IOException {
         VoteStorage vote = openVote(config);
         try (RaftLog log = openLog(config)) {
             vote.check(log);
@@ -89,9 +95,12 @@ public final class RaftFiles {
             if (log.lastIndex() < snapshotIndex) {
                 log.reset(snapshotIndex + 1); // the member stopped while installing a snapshot
             }
-            long term = vote.getTerm();
-            if (term == 0) {
+            if (vote.getTerm() == 0) {
                 return; // the member has never been in contact with the cluster
+            }
+            long term = Math.max(minTerm, vote.getTerm() + 1);
+            if (!vote.persistTerm(term)) {
+                throw new IOException("cannot write the vote file in " + config.snapshotDirectory());
             }
             long nextIndex = log.lastIndex() + 1;
             List<LogRecord> records = new ArrayList<>();

@@ -130,6 +130,7 @@ class JraftNodeTest {
         RaftFiles.bootstrap(
                 config,
                 RaftFiles.Origin.FIRST,
+                0,
                 snapshot -> machine.saveSnapshot(snapshot).join());
         return JraftConsensus.start(config, machine, transport);
     }

@@ -31,6 +31,8 @@ import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.core.mvcc.Change;
 import dev.nightjar.core.mvcc.FutureRevisionException;
+import dev.nightjar.core.mvcc.HistoryDigest;
+import dev.nightjar.core.mvcc.InitialState;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.core.mvcc.ResponseBudget.Reservation;
@@ -142,10 +144,13 @@ public final class Applier {
 
     private void apply(long index, ByteBuffer entry, Supplier<Reservation> reservations, Consumer<Result> results) {
         long millis = CommandCodec.timeOf(entry);
-        int count = CommandCodec.readEntryHeader(entry);
         if (millis != 0) {
             store.startTimes(millis);
+            if (store.currentDigest() == HistoryDigest.NONE && CommandCodec.startsDigest(entry)) {
+                start(CommandCodec.originOf(entry).number(), millis);
+            }
         }
+        int count = CommandCodec.readEntryHeader(entry);
         kv.beginEntry(millis);
         long startNanos = observer.nanoTime();
         for (int i = 0; i < count; i++) {
@@ -159,6 +164,13 @@ public final class Applier {
             } catch (IOException e) {
                 throw new IllegalStateException("cannot decode " + command.type() + " command in the log", e);
             }
+        }
+    }
+
+    private void start(long nonce, long millis) {
+        if (InitialState.start(store, nonce, millis)) {
+            compactingRevision = store.currentRevision();
+            store.compact(compactingRevision);
         }
     }
 

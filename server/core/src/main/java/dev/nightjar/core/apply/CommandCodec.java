@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * Encodes and decodes log entries, each of which is a batch of commands.
  *
  * <pre>
- *   entry   = format (1 byte, 3) | member (8) | number (8) | count (4) | time (8) | command × count
+ *   entry   = format (1 byte, 4) | member (8) | number (8) | count (4) | time (8) | command × count
  *   command = type (1) | caller | author | length (4) | body
  *   caller  = auth revision (8) | length (4) | user name; absent unless bit 7 of the type is set
  *   author  = length (1) | {@link Author}; absent unless bit 6 of the type is set
@@ -41,10 +41,13 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The leader sets the time, in milliseconds since the Unix epoch. Format 2 has neither time nor authors. It is
  * used for the entry of {@code --force-new-cluster}, and by release 0.3.0 until it has applied an entry with a time.
+ * Format 3, also of that release, differs from 4 only in that it does not start the history digest: members must start
+ * it at the same entry, however much of the log they had applied before their upgrade.
  */
 public final class CommandCodec {
     private static final byte FORMAT_WITHOUT_TIME = 2;
-    private static final byte FORMAT = 3;
+    private static final byte FORMAT_WITHOUT_DIGEST = 3;
+    private static final byte FORMAT = 4;
     private static final int TIME_OFFSET = 21;
 
     /** The maximum size of the fields before the commands. */
@@ -80,6 +83,10 @@ public final class CommandCodec {
 
     /** Returns whether an entry has a field for its time. */
     public static boolean hasTime(ByteBuffer entry) {
+        return entry.get(entry.position()) >= FORMAT_WITHOUT_DIGEST;
+    }
+
+    static boolean startsDigest(ByteBuffer entry) {
         return entry.get(entry.position()) == FORMAT;
     }
 
@@ -145,14 +152,14 @@ public final class CommandCodec {
         checkFormat(format);
         in.position(in.position() + 2 * Long.BYTES);
         int count = in.getInt();
-        if (format == FORMAT) {
+        if (format != FORMAT_WITHOUT_TIME) {
             var _ = in.getLong();
         }
         return count;
     }
 
     private static void checkFormat(byte format) {
-        if (format != FORMAT && format != FORMAT_WITHOUT_TIME) {
+        if (format < FORMAT_WITHOUT_TIME || format > FORMAT) {
             throw new IllegalStateException(
                     "the log holds an entry of format " + format + ", which this version does not know");
         }

@@ -4,8 +4,12 @@
  */
 package dev.nightjar.core.backup;
 
+import dev.nightjar.core.lease.LeaseTable;
+import dev.nightjar.core.mvcc.HistoryDigest;
+import dev.nightjar.core.mvcc.rows.RowTypes;
 import dev.nightjar.core.stamp.Stamp;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,8 +41,6 @@ public record BackupRecord(Kind kind, long revision, int sub, Stamp stamp, byte[
         AUTH
     }
 
-    static final int AUTH_BYTES = 1 + Long.BYTES;
-
     public static BackupRecord raise(long revision, Stamp stamp) {
         return new BackupRecord(Kind.RAISE, revision, 0, stamp, EMPTY, EMPTY);
     }
@@ -46,6 +48,25 @@ public record BackupRecord(Kind kind, long revision, int sub, Stamp stamp, byte[
     /** Returns whether this record creates its revision. */
     public boolean isRevision() {
         return kind == Kind.PUT || kind == Kind.DELETE || kind == Kind.RAISE;
+    }
+
+    /** Returns the {@link HistoryDigest} after this record of a delta, given the one before it. */
+    public int addTo(int digest) throws IOException {
+        return switch (kind) {
+            case PUT, DELETE -> HistoryDigest.afterChange(digest, kind == Kind.DELETE, ByteBuffer.wrap(value));
+            case RAISE -> HistoryDigest.afterRaise(digest, revision);
+            case LEASE ->
+                HistoryDigest.afterRow(
+                        digest,
+                        RowTypes.LEASE,
+                        key,
+                        value.length == 0
+                                ? value
+                                : LeaseTable.encodeBody(StoredLease.parse(value).ttlSeconds(), 0));
+            case USER -> HistoryDigest.afterRow(digest, RowTypes.USER, key, value);
+            case ROLE -> HistoryDigest.afterRow(digest, RowTypes.ROLE, key, value);
+            case AUTH -> HistoryDigest.afterRow(digest, RowTypes.AUTH_SETTINGS, key, value);
+        };
     }
 
     /** A sequence of records. Not thread-safe. */

@@ -10,6 +10,7 @@ import dev.nightjar.core.auth.AuthSnapshot;
 import dev.nightjar.core.backup.BackupRecord.Kind;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.mvcc.EtcdRecord;
+import dev.nightjar.core.mvcc.HistoryDigest;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.PinnedHistory;
 import dev.nightjar.core.mvcc.Retention;
@@ -71,7 +72,7 @@ public final class BaseRecords implements BackupRecord.Cursor, AutoCloseable {
                 .forEach(user -> records.add(record(Kind.USER, user.getName().toByteArray(), user.toByteArray())));
         auth.roles()
                 .forEach(role -> records.add(record(Kind.ROLE, role.getName().toByteArray(), role.toByteArray())));
-        ByteBuffer settings = ByteBuffer.allocate(BackupRecord.AUTH_BYTES)
+        ByteBuffer settings = ByteBuffer.allocate(HistoryDigest.AUTH_BYTES)
                 .put((byte) (auth.enabled() ? 1 : 0))
                 .putLong(auth.revision());
         records.add(record(Kind.AUTH, BackupRecord.EMPTY, settings.array()));
@@ -83,8 +84,7 @@ public final class BaseRecords implements BackupRecord.Cursor, AutoCloseable {
     }
 
     public FrameInfo position() {
-        return new FrameInfo(
-                history.appliedIndex(), history.appliedTerm(), history.revision(), history.compactedRevision());
+        return history.position();
     }
 
     /** @throws CancellationException if it has been closed */

@@ -6,6 +6,7 @@ package dev.nightjar.core.backup;
 
 import com.google.protobuf.CodedInputStream;
 import dev.nightjar.core.backup.BackupRecord.Kind;
+import dev.nightjar.core.mvcc.HistoryDigest;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RevisionTimes;
 import dev.nightjar.core.mvcc.rows.RowTypes;
@@ -23,13 +24,12 @@ import org.jspecify.annotations.Nullable;
  * The changes after a position as records, read from the store's {@link Backlog}. Lease renewals, members and alarms
  * are left out. Not thread-safe.
  *
- * <p>The first records may repeat changes of leases, users and roles from before the position. Applying them again has
- * no effect, because each holds a whole row, and all later changes of that row follow.
+ * <p>They consist of whole frames, because only a frame has a digest. The first records may thus repeat changes from
+ * before the position.
  */
 public final class ChangeRecords implements BackupRecord.Cursor, AutoCloseable {
     private final Backlog.Frames frames;
     private final RevisionTimes times;
-    private final long afterRevision;
     private final Range range;
 
     /** The frame that is being read; null before the first. */
@@ -48,10 +48,9 @@ public final class ChangeRecords implements BackupRecord.Cursor, AutoCloseable {
         }
     }
 
-    private ChangeRecords(Backlog.Frames frames, RevisionTimes times, long afterRevision, Range range) {
+    private ChangeRecords(Backlog.Frames frames, RevisionTimes times, Range range) {
         this.frames = frames;
         this.times = times;
-        this.afterRevision = afterRevision;
         this.range = range;
     }
 
@@ -72,7 +71,7 @@ public final class ChangeRecords implements BackupRecord.Cursor, AutoCloseable {
             RevisionTimes times = store.times();
             range = scan(frames, times, revision, maxBytes);
             frames.rewind();
-            return range == null ? null : new ChangeRecords(frames, times, revision, range);
+            return range == null ? null : new ChangeRecords(frames, times, range);
         } finally {
             if (range == null) {
                 frames.close();
@@ -89,7 +88,7 @@ public final class ChangeRecords implements BackupRecord.Cursor, AutoCloseable {
         FrameInfo end = frames.last();
         for (FrameInfo frame = frames.nextFrame(); frame != null; frame = frames.nextFrame()) {
             for (StoredRecord record = frames.nextRecord(); record != null; record = frames.nextRecord()) {
-                if (kindOf(record, afterRevision) != null) {
+                if (kindOf(record) != null && (!record.type().isChange() || record.revision() > afterRevision)) {
                     first = first == null ? record : first;
                     last = record;
                     bytes += record.totalBytes();
@@ -113,9 +112,9 @@ public final class ChangeRecords implements BackupRecord.Cursor, AutoCloseable {
     }
 
     /** Returns null for a record that is not backed up. */
-    private static @Nullable Kind kindOf(StoredRecord record, long afterRevision) {
+    private static @Nullable Kind kindOf(StoredRecord record) {
         if (record.type().isChange()) {
-            return record.revision() <= afterRevision ? null : record.type() == RecordType.PUT ? Kind.PUT : Kind.DELETE;
+            return record.type() == RecordType.PUT ? Kind.PUT : Kind.DELETE;
         }
         if (record.encodedStamp().length == 0) {
             return null;
@@ -138,6 +137,29 @@ public final class ChangeRecords implements BackupRecord.Cursor, AutoCloseable {
         return range;
     }
 
+    /** Returns the {@link HistoryDigest} before the first record. */
+    public int startDigest() {
+        return frames.before().digest();
+    }
+
+    /** Returns false if the store provably had another digest at the position. Must precede {@link #next}. */
+    public boolean continues(int digest) throws IOException {
+        int reached = startDigest();
+        if (digest == HistoryDigest.NONE || reached == HistoryDigest.NONE) {
+            return true;
+        }
+        if (reached != digest && frames.nextFrame() != null) {
+            for (StoredRecord stored = frames.nextRecord();
+                    stored != null && reached != digest;
+                    stored = frames.nextRecord()) {
+                BackupRecord record = convert(stored);
+                reached = record == null ? reached : record.addTo(reached);
+            }
+        }
+        frames.rewind();
+        return reached == digest;
+    }
+
     @Override
     public @Nullable BackupRecord next() throws IOException {
         while (!closed) {
@@ -149,14 +171,22 @@ public final class ChangeRecords implements BackupRecord.Cursor, AutoCloseable {
                 }
                 continue;
             }
-            Kind kind = kindOf(record, afterRevision);
-            if (kind != null) {
-                byte[] key = record.type().isChange() ? BackupRecord.EMPTY : record.key();
-                return new BackupRecord(
-                        kind, record.revision(), record.sub(), stampOf(record, times), key, valueOf(kind, record));
+            BackupRecord converted = convert(record);
+            if (converted != null) {
+                return converted;
             }
         }
         return null;
+    }
+
+    private @Nullable BackupRecord convert(StoredRecord record) throws IOException {
+        Kind kind = kindOf(record);
+        if (kind == null) {
+            return null;
+        }
+        byte[] key = record.type().isChange() ? BackupRecord.EMPTY : record.key();
+        return new BackupRecord(
+                kind, record.revision(), record.sub(), stampOf(record, times), key, valueOf(kind, record));
     }
 
     private static byte[] valueOf(Kind kind, StoredRecord record) throws IOException {
@@ -166,7 +196,7 @@ public final class ChangeRecords implements BackupRecord.Cursor, AutoCloseable {
         return switch (kind) {
             case PUT, DELETE, RAISE -> record.body();
             case USER, ROLE -> record.content();
-            case AUTH -> Arrays.copyOf(record.content(), BackupRecord.AUTH_BYTES);
+            case AUTH -> Arrays.copyOf(record.content(), HistoryDigest.AUTH_BYTES);
             case LEASE -> {
                 long ttl = CodedInputStream.newInstance(record.content()).readUInt64();
                 yield new StoredLease(ByteBuffer.wrap(record.key()).getLong(), ttl, ttl).encode();

@@ -313,7 +313,8 @@ public final class StoreRestore implements RestoreSource {
         }
 
         /** See {@link EpochRegistry#restore}. */
-        public void continueHistory(List<Timeline.Start> epochs) {
+        public void continueHistory(List<Timeline.Start> epochs, int digest) {
+            store.setDigest(digest);
             registries.epochs().restore(epochs);
         }
 

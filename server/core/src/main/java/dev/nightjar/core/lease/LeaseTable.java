@@ -79,7 +79,7 @@ public final class LeaseTable implements RowTable {
         return ByteBuffer.allocate(Long.BYTES).putLong(id).array();
     }
 
-    static byte[] encodeBody(long ttlSeconds, long recordedMillis) {
+    public static byte[] encodeBody(long ttlSeconds, long recordedMillis) {
         int length = CodedOutputStream.computeUInt64SizeNoTag(ttlSeconds)
                 + CodedOutputStream.computeUInt64SizeNoTag(recordedMillis);
         byte[] body = new byte[length];

@@ -390,6 +390,16 @@ public final class MvccStore implements AutoCloseable {
         return writeState.batch.current().revision();
     }
 
+    /** Returns the {@link HistoryDigest} of all writes, whether or not they are published. */
+    public int currentDigest() {
+        return writeState.batch.digest();
+    }
+
+    /** Sets the digest that the next changes continue, as part of the current batch. */
+    public void setDigest(int digest) {
+        writeState.batch.setDigest(digest);
+    }
+
     /** Begins a write transaction that has no time or author of its own. */
     public WriteTxn begin() {
         return begin(Stamp.NONE);
@@ -576,7 +586,6 @@ public final class MvccStore implements AutoCloseable {
         return scope;
     }
 
-    /** Visible for testing. */
     StoreState state() {
         return state;
     }

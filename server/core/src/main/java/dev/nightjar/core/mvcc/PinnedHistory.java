@@ -45,6 +45,10 @@ public final class PinnedHistory implements AutoCloseable {
         }
     }
 
+    public FrameInfo position() {
+        return frame;
+    }
+
     public long revision() {
         return frame.revision();
     }

@@ -183,6 +183,11 @@ public final class RevisionTimes {
         }
     }
 
+    /** Gives a raised revision the time of the previous one. */
+    void onRaise(WriteBatch batch, long revision) {
+        addJump(batch, new Jump(revision, lastMillis, lastMillis));
+    }
+
     private void addJump(WriteBatch batch, Jump jump) {
         batch.putRow(
                 RowTypes.TIME_JUMP,

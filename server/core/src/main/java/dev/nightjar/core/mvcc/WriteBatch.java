@@ -51,6 +51,10 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
     private long rowStampRevision;
 
     private FrameInfo current;
+
+    /** Includes all writes so far, whereas that of {@link #current} is updated by a commit. */
+    private int digest;
+
     private volatile long framesStarted;
 
     private volatile long framesWritten;
@@ -69,6 +73,7 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
         this.bytesInUse = bytesInUse;
         this.beforeFirstWrite = beforeFirstWrite;
         this.current = records.last();
+        this.digest = current.digest();
     }
 
     @Override
@@ -96,7 +101,7 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
     void endTransaction(long revision) {
         inTransaction = false;
         closeScope();
-        current = new FrameInfo(current.appliedIndex(), current.appliedTerm(), revision, current.compactedRevision());
+        current = current.withRevisions(revision, current.compactedRevision());
     }
 
     /** Returns the pending frame, starting one if necessary. */
@@ -113,6 +118,7 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
     void addChange(RecordFields fields, boolean delete, byte[] key, long address, long previousAddress) {
         long revision = fields.revision;
         Frame pending = frame();
+        digest = HistoryDigest.afterChange(digest, delete, pending.bodyView(address));
         if (revision > omittedRevision) {
             Change change = new Change(
                     revision, fields.sub, delete, key, pending.body(address), previousAddress, fields.stamp, scopes);
@@ -140,6 +146,9 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
     private void writeRow(int type, byte[] id, byte @Nullable [] body) {
         boolean endsRevision = rowStamp.length > 0 && current.revision() > rowStampRevision;
         frame().row(type, id, body, rowStamp, endsRevision ? current.revision() : 0);
+        if (rowStamp.length > 0) {
+            digest = HistoryDigest.afterRow(digest, type, id, body == null ? new byte[0] : body);
+        }
     }
 
     void putRow(int type, byte[] id, byte[] body) {
@@ -154,6 +163,23 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
         }
     }
 
+    int digest() {
+        return digest;
+    }
+
+    void setDigest(int value) {
+        var _ = frame();
+        digest = value;
+    }
+
+    /** Skips to a revision that has no change. */
+    void raise(long revision) {
+        var _ = frame();
+        current = current.withRevisions(revision, current.compactedRevision());
+        omittedRevision = revision;
+        changes.clear();
+    }
+
     void compact(long revision) {
         if (revision <= current.compactedRevision()) {
             throw new RevisionCompactedException(current.compactedRevision());
@@ -162,13 +188,13 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
             throw new FutureRevisionException();
         }
         var _ = frame(); // a compaction needs a frame even if the batch has no records
-        current = new FrameInfo(current.appliedIndex(), current.appliedTerm(), current.revision(), revision);
+        current = current.withRevisions(current.revision(), revision);
     }
 
     List<Change> commit(long appliedIndex, long appliedTerm) {
         requireBetweenTransactions();
         closeScope();
-        current = new FrameInfo(appliedIndex, appliedTerm, current.revision(), current.compactedRevision());
+        current = current.withApplied(appliedIndex, appliedTerm).withDigest(digest);
         if (frame == null) {
             return List.of();
         }

@@ -36,6 +36,9 @@ public interface Backlog {
         /** Returns the state at which the cursor stops. */
         FrameInfo last();
 
+        /** Returns the state before the first frame. Valid after a call of {@link #nextFrame}. */
+        FrameInfo before();
+
         /** Advances to the next frame and returns the state after it, or null at the end. */
         @Nullable
         FrameInfo nextFrame();

@@ -160,6 +160,12 @@ public final class Frame {
         return copy;
     }
 
+    /** Like {@link #body} without the copy. The result is valid until the next record is added. */
+    public ByteBuffer bodyView(long address) {
+        int pos = Math.toIntExact(address - base);
+        return buffer.slice(bodyPosition(pos), buffer.getInt(pos + StoredRecord.BODY_LENGTH));
+    }
+
     private int bodyPosition(int record) {
         return record + StoredRecord.HEADER_BYTES + Byte.toUnsignedInt(buffer.get(record + StoredRecord.STAMP_LENGTH));
     }

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *   0  magic (4)            4  CRC32C of the origin and bytes 8..63 (4)
  *   8  payload length (4)  12  number of records (4)
- *  16  CRC32C of the payload (4)                    20  zero (4)
+ *  16  CRC32C of the payload (4)                    20  history digest (4)
  *  24  applied index (8)   32  applied term (8)     40  last main revision (8)
  *  48  compacted revision (8)                       56  synced position (8)
  *  64  payload: the records
@@ -39,7 +39,7 @@ public final class FrameFormat {
     private static final int LENGTH = 8;
     private static final int COUNT = 12;
     private static final int PAYLOAD_CRC = 16;
-    private static final int ZERO = 20;
+    private static final int DIGEST = 20;
     private static final int APPLIED_INDEX = 24;
     private static final int APPLIED_TERM = 32;
     private static final int REVISION = 40;
@@ -65,7 +65,7 @@ public final class FrameFormat {
         target.putInt(0, MAGIC);
         target.putInt(LENGTH, header.payloadLength);
         target.putInt(COUNT, header.count);
-        target.putInt(ZERO, 0);
+        target.putInt(DIGEST, header.info.digest());
         target.putLong(APPLIED_INDEX, header.info.appliedIndex());
         target.putLong(APPLIED_TERM, header.info.appliedTerm());
         target.putLong(REVISION, header.info.revision());
@@ -119,7 +119,8 @@ public final class FrameFormat {
                 buffer.getLong(pos + APPLIED_INDEX),
                 buffer.getLong(pos + APPLIED_TERM),
                 buffer.getLong(pos + REVISION),
-                buffer.getLong(pos + COMPACTED));
+                buffer.getLong(pos + COMPACTED),
+                buffer.getInt(pos + DIGEST));
         return new Header(length, count, info, buffer.getLong(pos + SYNCED));
     }
 

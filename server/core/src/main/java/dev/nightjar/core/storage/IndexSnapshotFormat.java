@@ -148,7 +148,7 @@ public final class IndexSnapshotFormat {
      *
      * @param syncedPosition how far the log was durable when the snapshot was completed; the snapshot holds nothing
      *     newer
-     * @param last the state at that time
+     * @param last the state at that time; its digest is not stored
      */
     public record SnapshotFooter(long syncedPosition, FrameInfo last) {
 
@@ -174,22 +174,23 @@ public final class IndexSnapshotFormat {
 
         private static final int FIXED_BYTES = 7 * Long.BYTES;
 
-        /** An unused field of the format. */
-        private static final long RESERVED = -1;
-
         int encodedBytes() {
             return FIXED_BYTES + frames.encodedBytes();
         }
 
         void encode(ByteBuffer target) {
-            last.encode(target.putLong(RESERVED).putLong(end).putLong(recordBytes));
+            // Inverted, because release 0.3.0 has written -1 here.
+            last.encode(target.putLong(~last.digest()).putLong(end).putLong(recordBytes));
             frames.encode(target);
         }
 
         static SealedSegment decode(ByteBuffer source) {
-            source.getLong(); // RESERVED
+            int digest = ~(int) source.getLong();
             return new SealedSegment(
-                    source.getLong(), source.getLong(), FrameInfo.decode(source), FrameIndex.decode(source));
+                    source.getLong(),
+                    source.getLong(),
+                    FrameInfo.decode(source).withDigest(digest),
+                    FrameIndex.decode(source));
         }
     }
 }

@@ -236,7 +236,7 @@ class MvccStoreTest {
         fields.createRevision = 2;
         fields.version = (1L << 32) - 2;
         frame.put(fields, bytes("a"), ByteBuffer.allocate(0));
-        records.append(frame, new FrameInfo(1, 1, 2, -1));
+        records.append(frame, new FrameInfo(1, 1, 2, -1, 0));
         try (MvccStore store = MvccStore.open(records)) {
             for (int i = 0; i < 4; i++) {
                 put(store, "a", "v");

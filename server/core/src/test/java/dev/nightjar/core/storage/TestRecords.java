@@ -17,7 +17,7 @@ public final class TestRecords {
     private TestRecords() {}
 
     public static FrameInfo info(long applied, long revision) {
-        return new FrameInfo(applied, 1, revision, -1);
+        return new FrameInfo(applied, 1, revision, -1, 0);
     }
 
     public static long put(Frame frame, long revision, String key, String value) {

@@ -33,7 +33,6 @@ import org.jspecify.annotations.Nullable;
 public final class BackupCoordinator {
     private static final Duration TICK = Duration.ofMillis(250);
     private static final int TICKS_PER_ELECTION = 4;
-    private static final Duration FLUSH_TIMEOUT = Duration.ofSeconds(5);
 
     /** A member without a leader or with a storage fault may miss new writes, so it ranks after all others. */
     private static final long STALE_RANK = 1L << 32;
@@ -74,6 +73,7 @@ public final class BackupCoordinator {
         metrics.backupLag.bind(() -> uploader.status().getLagMs() / 1000.0);
         metrics.backupRevision.bind(() -> uploader.status().getRevision());
         metrics.backupUploadedBytes.bind(uploader::uploadedBytes);
+        metrics.backupForked.bind(() -> uploader.isForked() ? 1 : 0);
         metrics.backupFailures.bind(uploader::failures);
         NodeThreads.repeat(executor, TICK.toMillis(), this::tick);
     }
@@ -154,9 +154,9 @@ public final class BackupCoordinator {
         }
     }
 
-    /** Gives the last changes a few seconds to be uploaded. */
-    public void flush() {
-        uploader.flush(FLUSH_TIMEOUT);
+    /** See {@link Uploader#flush}. */
+    public boolean flush(Duration timeout) {
+        return uploader.flush(timeout);
     }
 
     /** Must be called before the node is closed. */

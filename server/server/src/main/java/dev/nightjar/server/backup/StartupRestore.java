@@ -10,8 +10,8 @@ import dev.nightjar.backup.Branch;
 import dev.nightjar.backup.Catalog;
 import dev.nightjar.backup.Restore;
 import dev.nightjar.backup.RestoreTarget;
-import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.server.node.datadir.MemberInitializer;
+import dev.nightjar.server.node.datadir.StartingPoint;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
 import java.io.IOException;
 import org.slf4j.Logger;
@@ -45,8 +45,9 @@ public final class StartupRestore implements Restore.Listener {
             return;
         }
         Restore restore = new Restore(archive, catalog.select(null), RestoreTarget.LATEST, new StartupRestore());
-        RaftFiles.Origin origin = new RaftFiles.Origin(restore.resumeIndex(), 1);
-        var result = restore.resume(catalog.nextRevision(), nowMillis, source -> member.restoreAtStart(source, origin));
+        StartingPoint start = StartingPoint.ofBackup(catalog.clockOffset(nowMillis), 1, nowMillis);
+        var result = restore.resume(
+                start.origin().index(), start.revision(), nowMillis, source -> member.restoreAtStart(source, start));
         LOG.atInfo()
                 .addKeyValue("backup-url", config.url().toString())
                 .addKeyValue("restored", result.describe())

@@ -33,9 +33,11 @@ final class BackupConfigReader {
         return new BackupConfig(
                 url,
                 keyFile.isEmpty() ? null : Path.of(keyFile),
+                flags.get(Flags.BACKUP_OLD_KEY_FILES),
                 interval,
                 positive(Flags.BACKUP_BASE_INTERVAL, flags.get(Flags.BACKUP_BASE_INTERVAL)),
                 positive(Flags.BACKUP_RETENTION, retention()),
+                positive(Flags.BACKUP_SHUTDOWN_TIMEOUT, flags.get(Flags.BACKUP_SHUTDOWN_TIMEOUT)),
                 restore(cluster));
     }
 

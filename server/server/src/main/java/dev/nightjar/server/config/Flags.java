@@ -239,6 +239,12 @@ final class Flags {
             .help("How far back a restore must remain possible, as whole days (7d) or a duration (168h).");
     static final Flag<String> BACKUP_KEY_FILE = define(BACKUP, "backup-key-file", STRING, "")
             .help("File with the key that encrypts the archive. A restore needs the same key.");
+    static final Flag<List<String>> BACKUP_OLD_KEY_FILES = define(BACKUP, "backup-old-key-files", LIST, "")
+            .help("Files with earlier keys, which --backup-restore needs after a change of the key. The word 'none'"
+                    + " accepts files without encryption, as after turning it on.");
+    static final Flag<Duration> BACKUP_SHUTDOWN_TIMEOUT = define(BACKUP, "backup-shutdown-timeout", DURATION, "20s")
+            .help("How long the uploader retries at shutdown. If changes remain, it logs which and exits with code 1."
+                    + " Keep it 10 seconds below the grace period of the pod or service.");
     static final Flag<String> BACKUP_RESTORE = define(
                     BACKUP, "backup-restore", FlagType.choice("never", "if-exists", "always"), "never")
             .help("Whether a sole member with an empty data directory restores the newest state at startup. If the"

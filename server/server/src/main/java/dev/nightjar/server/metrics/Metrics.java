@@ -248,6 +248,8 @@ public final class Metrics {
             "Age of the oldest change that is not backed up; 0 if there is none, or without --backup-url.");
     public final CallbackMetric backupRevision = registry.callbackGauge(
             "nightjar_backup_revision", "Newest revision that can be restored from the backup; 0 if none is known.");
+    public final CallbackMetric backupForked = registry.callbackGauge(
+            "nightjar_backup_forked", "1 if this member uploads the backup and the archive has moved on without it.");
     public final CallbackMetric backupUploadedBytes = registry.callbackCounter(
             "nightjar_backup_uploaded_bytes_total", "Bytes that this member has uploaded to the backup archive.");
     public final CallbackMetric backupFailures =

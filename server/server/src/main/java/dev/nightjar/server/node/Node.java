@@ -23,6 +23,7 @@ import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.LoginListener;
 import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.core.lease.Lessor;
+import dev.nightjar.core.mvcc.InitialState;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.core.storage.CorruptStoreException;
@@ -298,10 +299,12 @@ public final class Node implements AutoCloseable {
                 registries.members(),
                 events::leader,
                 consensus.membership()::isRequired,
-                stateMachine::lastApplied,
-                () -> store.publishedRevision() <= 1
-                        && registries.auth().view().revision() <= 1
-                        && registries.lessor().all().isEmpty(),
+                new IdentityCheck.State(
+                        () -> InitialState.digest(store),
+                        stateMachine::lastApplied,
+                        () -> store.publishedRevision() <= 1
+                                && registries.auth().view().revision() <= 1
+                                && registries.lessor().all().isEmpty()),
                 events::onError);
     }
 

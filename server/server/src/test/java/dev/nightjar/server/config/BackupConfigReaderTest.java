@@ -38,9 +38,11 @@ class BackupConfigReaderTest {
                 .isEqualTo(new BackupConfig(
                         config.url(),
                         null,
+                        List.of(),
                         Duration.ofSeconds(5),
                         Duration.ofDays(1),
                         Duration.ofDays(7),
+                        Duration.ofSeconds(20),
                         BackupConfig.Restore.NEVER));
     }
 
@@ -52,6 +54,8 @@ class BackupConfigReaderTest {
                 backup-base-interval: 6h
                 backup-retention: 36h
                 backup-key-file: key
+                backup-old-key-files: [old, none]
+                backup-shutdown-timeout: 1m
                 backup-restore: if-exists
                 """);
         BackupConfig config = backup(read("--config-file=" + file));
@@ -61,9 +65,11 @@ class BackupConfigReaderTest {
                 .isEqualTo(new BackupConfig(
                         config.url(),
                         Path.of("key"),
+                        List.of("old", "none"),
                         Duration.ofMillis(100),
                         Duration.ofHours(6),
                         Duration.ofHours(36),
+                        Duration.ofMinutes(1),
                         BackupConfig.Restore.IF_EXISTS));
     }
 

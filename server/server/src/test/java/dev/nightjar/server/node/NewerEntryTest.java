@@ -68,7 +68,7 @@ class NewerEntryTest {
             cluster.network.rewrite(old, NewerEntryTest::raiseFormat);
             assertThat(put(cluster.node(leader), KEY)).isInstanceOf(Result.Put.class);
             assertThat(cluster.node(old).stopped().join())
-                    .hasStackTraceContaining("the log holds an entry of format 4, which this version does not know");
+                    .hasStackTraceContaining("the log holds an entry of format 5, which this version does not know");
             assertThat(put(cluster.node(leader), "another")).isInstanceOf(Result.Put.class);
         }
     }

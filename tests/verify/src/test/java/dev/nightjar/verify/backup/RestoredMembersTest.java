@@ -218,7 +218,7 @@ class RestoredMembersTest {
                 assertThat(api.revision()).isGreaterThan(keys.lastKey());
                 add(api, expected);
             }
-            third.output().await("cluster ID mismatch", TIMEOUT);
+            third.output().await("began with different data", TIMEOUT);
             assertThat(third.output().lines()).noneMatch(line -> line.contains(ServerUnderTest.READY));
 
             third.kill();

@@ -14,6 +14,7 @@ import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.Version;
 import dev.nightjar.server.node.datadir.MemberInitializer;
+import dev.nightjar.server.node.datadir.StartingPoint;
 import dev.nightjar.testkit.LocalMember;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Commands;
@@ -69,7 +70,9 @@ public final class Snapshots {
         Database database = Database.open(MemorySegment.ofArray(Files.readAllBytes(backup)), _ -> {});
         target.wipe();
         var _ = new MemberInitializer(target.dataDirectory(), null, bootstrap.identity(), bootstrap.members())
-                .restore(StoreRestore.from(database, Version.ETCD), revisionBump);
+                .restore(
+                        StoreRestore.from(database, Version.ETCD),
+                        StartingPoint.ofRestore(revisionBump, System.currentTimeMillis()));
     }
 
     /** Runs an etcd tool, which must succeed, and returns its output. */

@@ -85,7 +85,7 @@ public final class HistoryWriter implements AutoCloseable {
             records.append(frame, last);
             frame = records.begin();
         }
-        last = new FrameInfo(0, 0, revision, -1);
+        last = last.withRevisions(revision, -1);
         fields.revision = revision;
         fields.sub = sub;
     }
@@ -98,7 +98,7 @@ public final class HistoryWriter implements AutoCloseable {
     /** Flushes the remaining changes and records the store's final revision and compacted revision. */
     public void end(long revision, long compactedRevision) {
         records.append(frame, last);
-        last = new FrameInfo(0, 0, revision, compactedRevision);
+        last = last.withRevisions(revision, compactedRevision);
         frame = records.begin();
         records.append(frame, last);
     }

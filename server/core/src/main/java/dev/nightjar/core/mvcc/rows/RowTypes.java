@@ -20,6 +20,8 @@ public final class RowTypes {
     public static final int MIN_TOKEN_REVISION = 13;
     public static final int EPOCH = 14;
     public static final int TIME_JUMP = 15;
+    public static final int INITIAL_DIGEST = 16;
+    public static final int PENDING_RAISE = 17;
 
     private RowTypes() {}
 }

@@ -41,6 +41,7 @@ public record Checkpoint(long endPosition, FrameInfo last) {
     private static final String APPLIED_TERM = "applied-term";
     private static final String REVISION = "revision";
     private static final String COMPACTED = "compacted-revision";
+    private static final String DIGEST = "digest";
     private static final int COPY_BUFFER_BYTES = 1 << 20;
 
     /** Writes the manifest. The checkpoint's segments must be sealed and durable. */
@@ -52,6 +53,7 @@ public record Checkpoint(long endPosition, FrameInfo last) {
         values.put(APPLIED_TERM, Long.toString(last.appliedTerm()));
         values.put(REVISION, Long.toString(last.revision()));
         values.put(COMPACTED, Long.toString(last.compactedRevision()));
+        values.put(DIGEST, HexFormat.of().toHexDigits(last.digest()));
         TextFile.write(files, directory.resolve(FILE), FILE, values);
     }
 
@@ -68,7 +70,8 @@ public record Checkpoint(long endPosition, FrameInfo last) {
                             Long.parseLong(required(values, APPLIED_INDEX)),
                             Long.parseLong(required(values, APPLIED_TERM)),
                             Long.parseLong(required(values, REVISION)),
-                            Long.parseLong(required(values, COMPACTED))));
+                            Long.parseLong(required(values, COMPACTED)),
+                            HexFormat.fromHexDigits(values.getOrDefault(DIGEST, "0"))));
         } catch (IllegalArgumentException e) {
             throw new CorruptStoreException(path, 0, "a field is missing or malformed");
         }

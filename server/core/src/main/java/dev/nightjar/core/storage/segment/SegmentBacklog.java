@@ -106,6 +106,7 @@ final class SegmentBacklog implements Backlog {
         private final FrameInfo last;
         private final Runnable onClose;
 
+        private FrameInfo before;
         private int segment;
 
         // Offsets of the next record and of the end of its frame; 0 before the first frame.
@@ -117,6 +118,12 @@ final class SegmentBacklog implements Backlog {
             this.afterIndex = afterIndex;
             this.last = last;
             this.onClose = onClose;
+            this.before = segments.getFirst().header().before();
+        }
+
+        @Override
+        public FrameInfo before() {
+            return before;
         }
 
         @Override
@@ -144,6 +151,7 @@ final class SegmentBacklog implements Backlog {
                 if (frame.info().appliedIndex() > afterIndex) {
                     return frame.info();
                 }
+                before = frame.info();
             }
             return null;
         }

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *   0  magic (8)            8  format version (4)     12  CRC32C of all other bytes (4)
  *  16  store id (8)        24  file id (4)            28  first sequence (4)     32  last sequence (4)
- *  36  length (4)          40  length of the previous segment (8)
+ *  36  length (4)          40  length of the previous segment (4)          44  history digest before the first frame (4)
  *  48  synced position (8)                            56  clean revision (8)
  *  64  applied index, term, revision, compacted revision before the first frame (4 × 8)
  * </pre>
@@ -45,10 +45,15 @@ public record SegmentHeader(
         FrameInfo before) {
 
     public static final int BYTES = 96;
-    static final int FORMAT_VERSION = 1;
     public static final int FIRST_SEQUENCE = 1;
 
     private static final long MAGIC = 0x1a0a0d4745534a4eL; // NJSEG, CR, LF, SUB
+    private static final int FORMAT_VERSION = 2;
+
+    /** The format of release 0.3.0, to which a member can return until it has a digest. */
+    private static final int FORMAT_WITHOUT_DIGEST = 1;
+
+    private static final int DIGEST = 44;
     private static final int CRC = 12;
     private static final int STORE_ID = 16;
 
@@ -107,9 +112,15 @@ public record SegmentHeader(
 
     ByteBuffer encode() {
         ByteBuffer bytes = ByteBuffer.allocateDirect(BYTES).order(ByteOrder.LITTLE_ENDIAN);
-        bytes.putLong(MAGIC).putInt(FORMAT_VERSION).putInt(0).putLong(storeId);
+        bytes.putLong(MAGIC)
+                .putInt(before.digest() == 0 ? FORMAT_WITHOUT_DIGEST : FORMAT_VERSION)
+                .putInt(0)
+                .putLong(storeId);
         bytes.putInt(fileId).putInt(firstSequence).putInt(lastSequence).putInt((int) length);
-        bytes.putLong(previousLength).putLong(syncedPosition).putLong(cleanRevision);
+        bytes.putInt((int) previousLength)
+                .putInt(before.digest())
+                .putLong(syncedPosition)
+                .putLong(cleanRevision);
         return before.encode(bytes).putInt(CRC, crc(bytes)).flip();
     }
 
@@ -124,9 +135,9 @@ public record SegmentHeader(
             return null;
         }
         int version = bytes.getInt(Long.BYTES);
-        if (version != FORMAT_VERSION) {
+        if (version != FORMAT_VERSION && version != FORMAT_WITHOUT_DIGEST) {
             throw new IOException(
-                    path + " has format " + version + "; this version reads format " + FORMAT_VERSION + " only");
+                    path + " has format " + version + "; this version reads formats up to " + FORMAT_VERSION);
         }
         bytes.position(STORE_ID);
         return new SegmentHeader(
@@ -135,10 +146,10 @@ public record SegmentHeader(
                 bytes.getInt(),
                 bytes.getInt(),
                 Integer.toUnsignedLong(bytes.getInt()),
+                Integer.toUnsignedLong(bytes.getInt()),
+                bytes.position(DIGEST + Integer.BYTES).getLong(),
                 bytes.getLong(),
-                bytes.getLong(),
-                bytes.getLong(),
-                FrameInfo.decode(bytes));
+                FrameInfo.decode(bytes).withDigest(bytes.getInt(DIGEST)));
     }
 
     private static int crc(ByteBuffer bytes) {

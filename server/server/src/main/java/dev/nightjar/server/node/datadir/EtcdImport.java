@@ -281,10 +281,10 @@ public final class EtcdImport implements AutoCloseable {
             throws IOException, UnusableFilesException {
         long startNanos = System.nanoTime();
         Identity identity = new Identity(log.clusterId(), new MemberId(log.memberId()));
-        // No client has seen a restored member, and its peers may have been restored by Nightjar.
-        RaftFiles.Origin origin = log.restoredMembers().isEmpty()
-                ? new RaftFiles.Origin(log.lastIndex(), log.term())
-                : RaftFiles.Origin.FIRST;
+        // The peers of a member that etcdutl has restored may have been restored by Nightjar.
+        StartingPoint start = log.restoredMembers().isEmpty()
+                ? StartingPoint.ofImport(new RaftFiles.Origin(log.lastIndex(), log.term()))
+                : StartingPoint.ofRestore(0, System.currentTimeMillis());
         MemberInitializer member = new MemberInitializer(dataDir, logDirectory, identity, members, guard);
         MemberInitializer.Restored restored;
         try {
@@ -293,7 +293,7 @@ public final class EtcdImport implements AutoCloseable {
             FileOwnership.requireUnused(root, logDirectory);
             FileSystem.real().writeAtomically(root.resolve(MARKER), "");
             Database source = Database.open(file, new ProgressLog(database.pageBytes()));
-            restored = member.writeInitialState(StoreRestore.from(source, Version.ETCD), 0, origin);
+            restored = member.writeInitialState(StoreRestore.from(source, Version.ETCD), start);
             DataDirectory.writeFormat(root, identity);
         } catch (IOException | UnusableFilesException | RuntimeException e) {
             member.deleteInitialState();

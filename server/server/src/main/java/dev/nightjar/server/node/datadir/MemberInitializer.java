@@ -23,6 +23,7 @@ import dev.nightjar.core.auth.LoginListener;
 import dev.nightjar.core.backup.RestoreSource;
 import dev.nightjar.core.backup.StoreRestore.RestoredState;
 import dev.nightjar.core.lease.LeaseTable;
+import dev.nightjar.core.mvcc.InitialState;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.storage.log.SegmentLog;
 import dev.nightjar.server.node.datadir.FileOwnership.OwnerFile;
@@ -31,6 +32,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.SecureRandom;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
@@ -89,20 +91,20 @@ public final class MemberInitializer {
      */
     public void bootstrap() throws UnusableFilesException {
         try {
-            var _ = restoreAtStart(null, RaftFiles.Origin.FIRST);
+            var _ = restoreAtStart(null, StartingPoint.NEW_CLUSTER);
         } catch (IOException e) {
             throw UnusableFilesException.of(dataDir, e);
         }
     }
 
     /** Like {@link #bootstrap}, with the content of a backup if there is one. */
-    public Restored restoreAtStart(@Nullable RestoreSource backup, RaftFiles.Origin origin)
+    public Restored restoreAtStart(@Nullable RestoreSource backup, StartingPoint start)
             throws IOException, UnusableFilesException {
         DataDirectory.create(dataDir);
         try (LockFile _ = DataDirectory.lock(root)) {
             beginBootstrap();
             FileOwnership.requireUnused(root, logDirectory);
-            Restored restored = writeInitialState(backup, 0, origin);
+            Restored restored = writeInitialState(backup, start);
             Placeholders.write(root, wal());
             DataDirectory.writeFormat(root, identity);
             Files.delete(root.resolve(DataDirectory.BOOTSTRAP_MARKER));
@@ -126,10 +128,9 @@ public final class MemberInitializer {
     /**
      * Creates the member's files from a backup. If that fails, the files created so far are deleted.
      *
-     * @param revisionBump see {@link RestoreSource#writeHistory}
      * @throws UnusableFilesException if the data directory or the log directory already holds data
      */
-    public Restored restore(RestoreSource backup, long revisionBump) throws IOException, UnusableFilesException {
+    public Restored restore(RestoreSource backup, StartingPoint start) throws IOException, UnusableFilesException {
         requireEmpty();
         List<Path> created = Stream.concat(DataDirectory.SUBDIRECTORIES.stream().map(root::resolve), Stream.of(root))
                 .filter(Files::notExists)
@@ -140,7 +141,7 @@ public final class MemberInitializer {
             requireEmpty(); // a concurrent restore may have finished meanwhile
             FileOwnership.requireUnused(root, logDirectory);
             needsCleanup = true; // not earlier: files that exist before this point are not ours to delete
-            Restored restored = writeInitialState(backup, revisionBump, RaftFiles.Origin.FIRST);
+            Restored restored = writeInitialState(backup, start);
             Placeholders.write(root, wal());
             DataDirectory.writeFormat(root, identity);
             needsCleanup = false;
@@ -177,7 +178,7 @@ public final class MemberInitializer {
     }
 
     /** Writes the store, the log and a Raft snapshot. Their content is the same on all initial members. */
-    Restored writeInitialState(@Nullable RestoreSource backup, long revisionBump, RaftFiles.Origin origin)
+    Restored writeInitialState(@Nullable RestoreSource backup, StartingPoint start)
             throws IOException, UnusableFilesException {
         guard.add(root.resolve(DataDirectory.LOCK));
         FileSystem files = guard.wrap(FileSystem.real());
@@ -190,21 +191,29 @@ public final class MemberInitializer {
                     ThreadLocalRandom.current().nextLong(),
                     syncExecutor);
             if (backup != null) {
-                backup.writeHistory(SegmentLog.open(options), revisionBump);
+                backup.writeHistory(SegmentLog.open(options), start.revisionBump());
                 PeerIdentities.createRestored(files, root);
             }
             LeaseTable leases = new LeaseTable();
             try (MvccStore store =
                     MvccStore.open(SegmentLog.open(options), syncExecutor, /* maxListedBytes= */ 0, leases)) {
                 RestoredState state = new RestoredState(
-                        store, new Registries(store, leases, LoginListener.NONE), origin.index(), origin.term());
+                        store,
+                        new Registries(store, leases, LoginListener.NONE),
+                        start.origin().index(),
+                        start.origin().term());
                 if (backup != null) {
                     backup.writeMetadata(state);
                 }
                 members.forEach(state::addMember);
+                start.deferredOffset().ifPresent(offset -> InitialState.deferRaise(store, offset));
                 state.commit();
+                if (members.size() > 1) {
+                    InitialState.recordDigest(store);
+                    state.commit();
+                }
                 store.rollSegment();
-                writeRaftFiles(store, origin);
+                writeRaftFiles(store, start);
                 return new Restored(store.publishedRevision(), store.keyCount());
             }
         } finally {
@@ -214,7 +223,7 @@ public final class MemberInitializer {
     }
 
     /** Comes last, because scripts take the existence of the log directory to mean that the member has data. */
-    private void writeRaftFiles(MvccStore store, RaftFiles.Origin origin) throws IOException, UnusableFilesException {
+    private void writeRaftFiles(MvccStore store, StartingPoint start) throws IOException, UnusableFilesException {
         List<MemberId> voters =
                 members.stream().map(member -> new MemberId(member.getID())).toList();
         try (FileOwnership ownership = FileOwnership.acquire(root, logDirectory, identity)) {
@@ -222,7 +231,8 @@ public final class MemberInitializer {
             RaftFiles.bootstrap(
                     ConsensusConfig.of(
                             identity.memberId(), voters, wal(), root.resolve(DataDirectory.SNAP), System::nanoTime),
-                    origin,
+                    start.origin(),
+                    start.minTerm(),
                     store::checkpoint);
         }
     }
@@ -233,7 +243,8 @@ public final class MemberInitializer {
      *
      * @param logDirectory {@code --wal-dir}, or null for the default
      */
-    public static void forceNewCluster(Path dataDir, @Nullable Path logDirectory) throws UnusableFilesException {
+    public static void forceNewCluster(Path dataDir, @Nullable Path logDirectory, long nowMillis)
+            throws UnusableFilesException {
         try (DataDirectory directory = DataDirectory.open(dataDir, logDirectory, Identity.read(dataDir))) {
             if (!FileOwnership.hasLog(directory.wal())) {
                 return; // the member never joined, or startup will report the missing log
@@ -246,6 +257,7 @@ public final class MemberInitializer {
                     .log("forcing restart member");
             RaftFiles.forceNewCluster(
                     ConsensusConfig.of(self, List.of(self), directory.wal(), directory.snapshots(), System::nanoTime),
+                    StartingPoint.termAt(nowMillis),
                     List.of(keepOnlyEntry(self)));
         } catch (IOException e) {
             throw new UnusableFilesException("cannot open the log: " + e.getMessage(), e);
@@ -257,7 +269,8 @@ public final class MemberInitializer {
         byte[] change = new MemberChange(MemberChange.Kind.KEEP_ONLY, member, 0).encode();
         ByteBuffer entry = ByteBuffer.allocate(
                 CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.encodedSize(Caller.ANONYMOUS, change));
-        CommandCodec.writeEntryHeader(entry, EntryOrigin.NONE, 1);
+        // The random number names the epoch that this entry starts.
+        CommandCodec.writeEntryHeader(entry, new EntryOrigin(0, new SecureRandom().nextLong() | 1), 1);
         CommandCodec.writeCommand(entry, CommandType.MEMBER_CHANGE, Caller.ANONYMOUS, change);
         return entry.flip();
     }

@@ -23,6 +23,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.IntSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -65,6 +66,8 @@ public final class IdentityCheck implements Handshake {
         SELF_REPLACED("member %1$s has already been bootstrapped: member %2$s knows it from another data directory"),
         PEER_REPLACED("member %2$s has a different data directory than before"),
         UNRELATED("members %1$s and %2$s know other data directories of their peers: they have different histories"),
+        OTHER_INITIAL_STATE(
+                "members %1$s and %2$s began with different data: restore all members from the same snapshot, or to the same point of the same backup"),
         SELF_OUTDATED("the data directory of member %1$s is an outdated copy: member %2$s knows a later start of it"),
         FORKED("members %1$s and %2$s applied different entries: they have different histories"),
         PEER_OUTDATED("the data directory of member %2$s is an outdated copy: member %1$s knows a later start of it");
@@ -80,13 +83,20 @@ public final class IdentityCheck implements Handshake {
         }
     }
 
+    /**
+     * A view of this member's store.
+     *
+     * @param initialDigest identifies the state with which the cluster began
+     * @param isUnused whether no key, user or role has ever been written, and there is no lease
+     */
+    public record State(IntSupplier initialDigest, Supplier<Applied> lastApplied, BooleanSupplier isUnused) {}
+
     private final MemberId self;
     private final PeerIdentities identities;
     private final MemberRegistry registry;
     private final Supplier<@Nullable MemberId> leader;
     private final Predicate<MemberId> isRequired;
-    private final Supplier<Applied> lastApplied;
-    private final BooleanSupplier isUnused;
+    private final State state;
     private final Consumer<Throwable> stop;
 
     /** The voters that were last seen in a conflicting history that outranks this member's. */
@@ -110,7 +120,6 @@ public final class IdentityCheck implements Handshake {
 
     /**
      * @param isRequired whether a peer is the leader or a voter according to Raft, which can be ahead of the registry
-     * @param isUnused whether no key, user or role has ever been written, and there is no lease
      * @param stop receives the cause if this member must stop
      */
     public IdentityCheck(
@@ -119,12 +128,10 @@ public final class IdentityCheck implements Handshake {
             MemberRegistry registry,
             Supplier<@Nullable MemberId> leader,
             Predicate<MemberId> isRequired,
-            Supplier<Applied> lastApplied,
-            BooleanSupplier isUnused,
+            State state,
             Consumer<Throwable> stop) {
         this.isRequired = isRequired;
-        this.isUnused = isUnused;
-        this.lastApplied = lastApplied;
+        this.state = state;
         this.leader = leader;
         this.self = self;
         this.identities = identities;
@@ -144,7 +151,7 @@ public final class IdentityCheck implements Handshake {
 
     private Hello localHello() {
         identities.removePeers(registry.removed().keySet());
-        Hello hello = identities.toHello(leader.get() != null, isVoter(self));
+        Hello hello = identities.toHello(leader.get() != null, isVoter(self), state.initialDigest.getAsInt());
         for (Member member : registry.all()) {
             if (member.getClientURLsCount() > 0) {
                 hello.runs().putIfAbsent(member.getID(), Run.UNKNOWN);
@@ -272,7 +279,10 @@ public final class IdentityCheck implements Handshake {
         if (conflict != null) {
             return conflict;
         }
-        Applied applied = lastApplied.get();
+        if (local.hasOtherInitialStateThan(remote)) {
+            return Conflict.OTHER_INITIAL_STATE;
+        }
+        Applied applied = state.lastApplied.get();
         if (local.conflictsWith(remote)
                 || remote.terms().stream().anyMatch(start -> applied.conflictsWith(start.index(), start.term()))) {
             return Conflict.FORKED;
@@ -301,7 +311,7 @@ public final class IdentityCheck implements Handshake {
                         && local.agreesOn(peer.value(), remote)
                         && remote.hasLeader()
                         && (!local.hasLeader() || peer.equals(leader.get()));
-            case PEER_REPLACED, PEER_OUTDATED, UNRELATED -> false;
+            case PEER_REPLACED, PEER_OUTDATED, UNRELATED, OTHER_INITIAL_STATE -> false;
         };
         if (!atFault && !isOutvoted(peer, conflict, local, remote)) {
             throw reject(
@@ -337,7 +347,7 @@ public final class IdentityCheck implements Handshake {
     private boolean isOutnumbered(MemberId peer, Hello local, Hello remote) {
         boolean alone = !local.joined() || voterCount() <= 1;
         boolean isWitness = alone && !identities.isRestored() && remote.voter();
-        if (isWitness && isOnlyMember() && isUnused.getAsBoolean()) {
+        if (isWitness && isOnlyMember() && state.isUnused.getAsBoolean()) {
             return true; // stopping loses nothing, whereas serving might hide the cluster's data
         }
         if (isWitness && remote.hasLeader()) {

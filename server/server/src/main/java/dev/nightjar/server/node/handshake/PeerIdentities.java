@@ -8,6 +8,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.log.StateFile;
+import dev.nightjar.core.mvcc.HistoryDigest;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -168,8 +169,9 @@ public final class PeerIdentities implements AutoCloseable {
     }
 
     /** Returns a copy of the recorded peers and terms. */
-    synchronized Hello toHello(boolean hasLeader, boolean voter) {
-        return new Hello(joined || hasLeader, hasLeader, voter, new HashMap<>(peers), List.copyOf(terms));
+    synchronized Hello toHello(boolean hasLeader, boolean voter, int initialDigest) {
+        return new Hello(
+                joined || hasLeader, hasLeader, voter, initialDigest, new HashMap<>(peers), List.copyOf(terms));
     }
 
     /** Records a peer's run in memory. Returns whether that changed anything. */
@@ -229,7 +231,7 @@ public final class PeerIdentities implements AutoCloseable {
     }
 
     private synchronized byte[] encode() {
-        ByteBuffer hello = toHello(false, false).encode();
+        ByteBuffer hello = toHello(false, false, HistoryDigest.NONE).encode();
         ByteBuffer bytes = ByteBuffer.allocate(hello.remaining() + 1 + Long.BYTES * (1 + runIds.size()))
                 .put(hello)
                 .put((byte) (restored ? 1 : 0))
@@ -266,10 +268,17 @@ public final class PeerIdentities implements AutoCloseable {
      * @param joined whether the sender has ever had a leader
      * @param hasLeader whether it has one now
      * @param voter whether it is a voter
+     * @param initialDigest identifies the state with which its cluster began, if it knows that
      * @param runs by member ID, the sender's current run and the last recorded run of each other member
      * @param terms the starts of the most recent terms that the sender has applied
      */
-    record Hello(boolean joined, boolean hasLeader, boolean voter, Map<Long, Run> runs, List<TermStart> terms) {
+    record Hello(
+            boolean joined,
+            boolean hasLeader,
+            boolean voter,
+            int initialDigest,
+            Map<Long, Run> runs,
+            List<TermStart> terms) {
         private static final int FIXED_BYTES = 2 + 2 * Integer.BYTES;
         private static final int RUN_BYTES = 4 * Long.BYTES;
         private static final int TERM_BYTES = 2 * Long.BYTES + Integer.BYTES;
@@ -295,6 +304,12 @@ public final class PeerIdentities implements AutoCloseable {
                             .anyMatch(member -> runOf(member).incarnation != 0 && other.runOf(member).incarnation != 0);
         }
 
+        boolean hasOtherInitialStateThan(Hello other) {
+            return initialDigest != other.initialDigest
+                    && initialDigest != HistoryDigest.NONE
+                    && other.initialDigest != HistoryDigest.NONE;
+        }
+
         boolean hasLatestTermOf(Hello other) {
             return !other.terms.isEmpty() && terms.contains(other.terms.getLast());
         }
@@ -309,16 +324,24 @@ public final class PeerIdentities implements AutoCloseable {
 
         ByteBuffer encodeForPeer() {
             ByteBuffer stored = encode();
-            return ByteBuffer.allocate(stored.remaining() + 1)
+            return ByteBuffer.allocate(stored.remaining() + 1 + Integer.BYTES)
                     .put(stored)
                     .put((byte) (voter ? 1 : 0))
+                    .putInt(initialDigest)
                     .flip();
         }
 
         static Hello decodeFromPeer(ByteBuffer bytes) {
             Hello stored = decode(bytes);
             boolean voter = bytes.hasRemaining() && bytes.get() != 0;
-            return new Hello(stored.joined || stored.hasLeader, stored.hasLeader, voter, stored.runs, stored.terms);
+            int initialDigest = bytes.hasRemaining() ? bytes.getInt() : HistoryDigest.NONE;
+            return new Hello(
+                    stored.joined || stored.hasLeader,
+                    stored.hasLeader,
+                    voter,
+                    initialDigest,
+                    stored.runs,
+                    stored.terms);
         }
 
         /** Encodes the fields that the file has too. */
@@ -339,7 +362,8 @@ public final class PeerIdentities implements AutoCloseable {
 
         /** Decodes a hello; throws {@link BufferUnderflowException} if it is truncated. */
         static Hello decode(ByteBuffer bytes) {
-            Hello hello = new Hello(bytes.get() != 0, bytes.get() != 0, false, new HashMap<>(), new ArrayList<>());
+            Hello hello = new Hello(
+                    bytes.get() != 0, bytes.get() != 0, false, HistoryDigest.NONE, new HashMap<>(), new ArrayList<>());
             for (int remaining = bytes.getInt(); remaining > 0; remaining--) {
                 hello.runs.put(bytes.getLong(), new Run(bytes.getLong(), bytes.getLong(), bytes.getLong()));
             }

@@ -48,6 +48,7 @@ final class IdentityCheckTest {
 
     private final List<PeerIdentities> opened = new ArrayList<>();
     private final Map<MemberId, MemberId> leaders = new HashMap<>();
+    private final Map<MemberId, Integer> initialDigests = new HashMap<>();
     private MvccStore store;
     private MemberRegistry registry;
 
@@ -94,8 +95,8 @@ final class IdentityCheckTest {
                         registry,
                         () -> leaders.get(id),
                         _ -> false,
-                        () -> new Applied(0, 0),
-                        () -> false,
+                        new IdentityCheck.State(
+                                () -> initialDigests.getOrDefault(id, 0), () -> new Applied(0, 0), () -> false),
                         stopped::complete),
                 stopped);
     }
@@ -343,14 +344,6 @@ final class IdentityCheckTest {
     }
 
     @Test
-    void hello_of_the_first_release_is_accepted() throws Exception {
-        ByteBuffer hello = start(B, "b").check.hello();
-
-        assertThat(start(A, "a").check.verify(B, hello.limit(hello.limit() - 1), false))
-                .succeedsWithin(Duration.ofSeconds(30));
-    }
-
-    @Test
     void malformed_hello_is_rejected() throws Exception {
         IdentityCheck check = start(A, "a").check;
         for (int bytes : List.of(0, 3, 20)) {
@@ -358,5 +351,23 @@ final class IdentityCheckTest {
                             check.verify(B, ByteBuffer.allocate(bytes), false).join())
                     .isInstanceOf(PeerException.class);
         }
+    }
+
+    @Test
+    void member_that_began_with_other_data_is_refused_and_stops_once_the_others_have_a_leader() throws Exception {
+        initialDigests.putAll(Map.of(A, 7, B, 7, C, 8));
+        Peer a = restore(A, "a");
+        Peer b = restore(B, "b");
+        Peer odd = restore(C, "c");
+
+        assertBothReject(a, odd);
+        dial(a, b);
+        leaders.putAll(Map.of(A, A, B, A));
+        assertBothReject(a, odd);
+        assertBothReject(b, odd);
+
+        assertStops(odd, "began with different data");
+        initialDigests.put(C, 7);
+        dial(restore(C, "again"), a);
     }
 }

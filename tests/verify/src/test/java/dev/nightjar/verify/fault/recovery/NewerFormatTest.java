@@ -68,7 +68,7 @@ class NewerFormatTest {
 
     private static byte[] bumpStoreSegmentVersion(byte[] file) {
         ByteBuffer bytes = ByteBuffer.wrap(file).order(ByteOrder.LITTLE_ENDIAN);
-        bytes.putInt(8, 2);
+        bytes.putInt(8, 3);
         bytes.putInt(12, crc(bytes.slice(0, 12), bytes.slice(16, 80)));
         return file;
     }
@@ -89,8 +89,8 @@ class NewerFormatTest {
         ByteBuffer bytes = ByteBuffer.wrap(file);
         int entry = new String(file, StandardCharsets.ISO_8859_1).indexOf(KEY) - KEY_OFFSET;
         int record = entry - RECORD_HEADER_BYTES;
-        assertThat(file[entry]).as("entry format version").isEqualTo((byte) 3);
-        file[entry] = 4;
+        assertThat(file[entry]).as("entry format version").isEqualTo((byte) 4);
+        file[entry] = 5;
         bytes.putInt(record + 4, crc(bytes.slice(record, 4), bytes.slice(record + 8, bytes.getInt(record))));
         return file;
     }
@@ -146,7 +146,8 @@ class NewerFormatTest {
             assertStartupFails(
                     server,
                     firstMatch(data.resolve("member/store"), ".*[.]seg"),
-                    NewerFormatTest::bumpStoreSegmentVersion);
+                    NewerFormatTest::bumpStoreSegmentVersion,
+                    ".seg has format 3; this version reads formats up to 2");
             assertStartupFails(
                     server, firstMatch(data.resolve("member/wal"), "log-.*"), NewerFormatTest::bumpLogSegmentVersion);
             assertStartupFails(server, data.resolve("member/snap/vote"), NewerFormatTest::bumpVoteVersion);
@@ -154,7 +155,7 @@ class NewerFormatTest {
                     server,
                     firstMatch(data.resolve("member/wal"), "log-.*"),
                     NewerFormatTest::bumpEntryVersion,
-                    "the log holds an entry of format 4, which this version does not know");
+                    "the log holds an entry of format 5, which this version does not know");
 
             server.start();
             try (ApiClient api = new ApiClient(server.endpoint())) {

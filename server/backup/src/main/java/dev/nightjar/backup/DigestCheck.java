@@ -1,0 +1,61 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.backup;
+
+import dev.nightjar.backup.Archive.DamagedFileException;
+import dev.nightjar.core.backup.BackupRecord;
+import dev.nightjar.core.mvcc.HistoryDigest;
+import java.io.IOException;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.Set;
+
+/**
+ * Follows the {@link HistoryDigest} through the records of one upload. It must pass the digests at which earlier uploads
+ * end, and finish at the one that the server had. Accepts any upload that has no digest. Not thread-safe.
+ */
+final class DigestCheck {
+    private final int end;
+    private final Set<Integer> unreached = new HashSet<>();
+    private int digest;
+
+    /** @param earlier the digests of uploads that end between the start and the end of this one */
+    DigestCheck(Archive.Digests digests, Collection<Integer> earlier) {
+        digest = digests.from();
+        end = digests.to();
+        if (digest != HistoryDigest.NONE) {
+            unreached.addAll(earlier);
+            unreached.remove(HistoryDigest.NONE);
+            unreached.remove(digest);
+        }
+    }
+
+    /** Adds a record of a delta. Returns false if it is known to be in one of the earlier uploads. */
+    boolean add(BackupRecord record) throws IOException {
+        digest = record.addTo(digest);
+        if (unreached.isEmpty()) {
+            return true;
+        }
+        unreached.remove(digest);
+        return false;
+    }
+
+    void addAll(BackupRecord.Cursor records) throws IOException {
+        for (BackupRecord record = records.next(); record != null; record = records.next()) {
+            var _ = add(record);
+        }
+    }
+
+    /** Returns the digest at the end of the upload. */
+    int finish(Upload.Part last) throws DamagedFileException {
+        if (digest != HistoryDigest.NONE && digest != end) {
+            throw new DamagedFileException(last, "does not hold the changes that the server has applied");
+        }
+        if (!unreached.isEmpty()) {
+            throw new DamagedFileException(last, "continues another history than the files before it");
+        }
+        return end;
+    }
+}

@@ -1,0 +1,168 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.backup;
+
+import dev.nightjar.backup.Catalog.Entry;
+import dev.nightjar.backup.Upload.Part;
+import dev.nightjar.common.fs.FileErrors;
+import dev.nightjar.core.cluster.Timeline;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Notices when the archive has moved on without this member: another server has continued the history differently, so
+ * that a restore must be told which branch to take. Thread-safe.
+ *
+ * <p>A full listing finds every fork, but is rare in a large archive. In between, a probe looks only where a new fork
+ * would show. A failure is logged, and left to the next probe, because it must not hold up the backup.
+ */
+final class ForkDetector {
+    private static final Logger LOG = LoggerFactory.getLogger(ForkDetector.class);
+
+    private final Archive archive;
+    private final boolean exclusive;
+    private final LongSupplier appliedIndex;
+    private final Supplier<List<Timeline.Start>> epochs;
+
+    /** A file of the other branch; null if there is none. */
+    private final AtomicReference<@Nullable Part> fork = new AtomicReference<>();
+
+    /** The epochs in which the last listing has found this member's history, including those that it has forgotten. */
+    private volatile Set<Long> ownEpochs = Set.of();
+
+    /**
+     * @param exclusive whether the member restores itself at start; it then has no peer that could be ahead of it, and
+     *     tolerates no other history either
+     */
+    ForkDetector(Archive archive, boolean exclusive, LongSupplier appliedIndex, Supplier<List<Timeline.Start>> epochs) {
+        this.archive = archive;
+        this.exclusive = exclusive;
+        this.appliedIndex = appliedIndex;
+        this.epochs = epochs;
+    }
+
+    /** Describes the fork; empty if there is none. */
+    String error() {
+        Part other = fork.get();
+        return other == null
+                ? ""
+                : "another server has written " + other.upload().describe() + " to the archive, in " + other.name();
+    }
+
+    /** @param catalog has at least the newest upload of each epoch */
+    void onListed(Catalog catalog, long history) {
+        Map<Long, Part> newest = new HashMap<>();
+        catalog.entries().stream()
+                .filter(Entry::isFinished)
+                .forEach(entry -> newest.put(entry.upload().epoch(), entry.lastPart()));
+        Lineage own = new Lineage(history, epochs.get());
+        ownEpochs = newest.values().stream()
+                .map(Part::upload)
+                .filter(own::contains)
+                .map(Upload::epoch)
+                .collect(Collectors.toSet());
+        try {
+            if (!report(List.copyOf(newest.values()), history) && fork.getAndSet(null) != null) {
+                LOG.info("the backup is no longer forked");
+            }
+        } catch (IOException e) {
+            onFailure(e);
+        }
+    }
+
+    /**
+     * Looks for new epochs, which usually takes one request.
+     *
+     * @param thorough also looks for other histories, and for late uploads of the server that this one has replaced
+     */
+    void probe(long history, boolean thorough) {
+        if (fork.get() != null) {
+            return;
+        }
+        List<Part> found = new ArrayList<>();
+        List<Timeline.Start> own = epochs.get();
+        Set<Long> known = new HashSet<>(ownEpochs);
+        own.forEach(epoch -> known.add(epoch.id()));
+        try {
+            for (long listed : thorough ? directories("") : List.of(history)) {
+                for (long epoch : directories("%016x/".formatted(listed))) {
+                    if (listed != history || !known.contains(epoch)) {
+                        findNewest(listed, epoch, 0, found);
+                    }
+                }
+            }
+            // A restore at start adds an epoch, and then one without an ID.
+            int restored = own.stream().map(Timeline.Start::id).toList().lastIndexOf(Timeline.UNKNOWN) - 1;
+            if (thorough && restored > 0) {
+                findNewest(
+                        history, own.get(restored - 1).id(), own.get(restored).index(), found);
+            }
+            var _ = report(found, history);
+        } catch (IOException e) {
+            onFailure(e);
+        }
+    }
+
+    private List<Long> directories(String parent) throws IOException {
+        return archive.store().children(parent, "").stream()
+                .filter(name -> name.matches("[0-9a-f]{16}"))
+                .map(HexFormat::fromHexDigitsToLong)
+                .toList();
+    }
+
+    private void findNewest(long history, long epoch, long fromIndex, List<Part> found) throws IOException {
+        String directory = "%016x/%016x/".formatted(history, epoch);
+        archive.store().children(directory, String.format(Locale.ROOT, "%015d", fromIndex)).stream()
+                .map(name -> Part.parse(directory + name))
+                .filter(Objects::nonNull)
+                .filter(Part::isLast)
+                .max(Comparator.comparingLong(part -> part.upload().to()))
+                .ifPresent(found::add);
+    }
+
+    /** Returns whether one of the files proves a fork. Reads the epochs after the listing, which may show a new one. */
+    private boolean report(List<Part> files, long history) throws IOException {
+        long index = appliedIndex.getAsLong();
+        Lineage own = new Lineage(history, epochs.get());
+        for (Part file : files) {
+            if (!own.contains(file.upload())
+                    && (exclusive || (file.upload().history() == history && !continues(file, own, index)))) {
+                if (fork.getAndSet(file) == null) {
+                    LOG.atError()
+                            .addKeyValue("backup-url", archive.url().toString())
+                            .addKeyValue("error", error())
+                            .log("the backup has forked; a restore needs --history, and --backup-restore will fail");
+                }
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Returns whether a file may be from a peer that is merely ahead. */
+    private boolean continues(Part file, Lineage own, long index) throws IOException {
+        return archive.read(file).lineage().mayInclude(own.upTo(index).epoch(), index);
+    }
+
+    private static void onFailure(IOException failure) {
+        LOG.atWarn().addKeyValue("error", FileErrors.describe(failure)).log("cannot check the backup for a fork");
+    }
+}

@@ -1,0 +1,149 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Tests that two histories are never taken for one, and that an uploader notices the other. */
+class ForkTest extends ArchiveFixture {
+    /** Changes after which two histories have the same index and revision. */
+    enum Difference {
+        VALUE,
+        LEASE,
+        USER;
+
+        void apply(TestMember member, int variant) {
+            switch (this) {
+                case VALUE -> member.put("different", "" + variant);
+                case LEASE -> member.grant(1, 60L + variant);
+                case USER -> member.addUser("user" + variant);
+            }
+        }
+    }
+
+    /** Backs up a change, and returns a member that has another one in its place, in the same epoch. */
+    private TestMember diverge(Difference difference) throws IOException {
+        putAndBackUp(member, "shared");
+        TestMember other = closeLater(member.copyWithinTerm(directory.resolve("other")));
+        difference.apply(member, 1);
+        backUp(member);
+        difference.apply(other, 2);
+        other.put("key", "second");
+        return other;
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void uploader_takes_a_base_instead_of_continuing_another_history(Difference difference) throws IOException {
+        TestMember other = diverge(difference);
+
+        backUp(other);
+
+        assertThat(bases()).hasSize(2);
+        assertRestores(other, catalog().select(null), RestoreTarget.LATEST);
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void restore_and_verify_refuse_a_delta_that_continues_another_history(Difference difference) throws IOException {
+        TestMember other = diverge(difference);
+        faults.fail("open .*"); // hides the difference from the uploader
+        backUp(other);
+        faults.heal();
+
+        assertRestoreFails(RestoreTarget.LATEST).hasMessageContaining("continues another history");
+        addBase(other);
+        assertRestores(other, catalog().select(null), RestoreTarget.LATEST);
+        assertThatThrownBy(() -> restore(RestoreTarget.LATEST).verify(directory))
+                .hasMessageContainingAll("not all earlier points", "continues another history");
+    }
+
+    /** Returns an uploader of a large archive, whose next full listing is far away. */
+    private Uploader startWithoutListings(TestMember source) throws IOException {
+        Uploader uploader = start(source);
+        assertThat(uploader.isForked()).isFalse();
+        faults.block("list");
+        return uploader;
+    }
+
+    @Test
+    void replaced_server_reports_the_fork_with_its_next_upload() throws IOException {
+        putAndBackUp(member, "1");
+        Uploader old = startWithoutListings(member);
+        resume("successor");
+
+        member.put("key", "2");
+
+        assertThat(old.flush(Duration.ofSeconds(30))).isTrue();
+        assertThat(old.isForked()).isTrue();
+        assertThat(old.status().getError()).startsWith("another server has written revision ");
+    }
+
+    @Test
+    void idle_server_that_restores_itself_reports_its_successor() throws IOException {
+        restoreMode = BackupConfig.Restore.ALWAYS;
+        putAndBackUp(member, "1");
+        Uploader old = startWithoutListings(member);
+
+        resume("successor");
+
+        await(() -> assertThat(old.isForked()).isTrue());
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void idle_successor_reports_a_late_upload_until_it_is_deleted(boolean inNewEpoch) throws IOException {
+        restoreMode = BackupConfig.Restore.ALWAYS;
+        putAndBackUp(member, "1");
+        TestMember successor = resume("successor");
+        putAndBackUp(successor, "new");
+        Uploader uploader = start(successor);
+        assertThat(uploader.isForked()).isFalse();
+        if (inNewEpoch) {
+            member.restart();
+        }
+
+        putAndBackUp(member, "late");
+
+        await(() -> assertThat(uploader.isForked()).isTrue());
+        Files.delete(root.resolve(uploader.status().getError().replaceAll(".* ", "")));
+        inspect(uploader);
+        assertThat(uploader.isForked()).isFalse();
+        assertRestores(successor, catalog().select(null), RestoreTarget.LATEST);
+    }
+
+    @Test
+    void second_history_matters_only_to_a_server_that_restores_itself() throws IOException {
+        restoreMode = BackupConfig.Restore.IF_EXISTS;
+        putAndBackUp(member, "1");
+        Uploader restoring = start(member);
+        restoreMode = BackupConfig.Restore.NEVER;
+        TestMember other = newMember("other");
+        other.put("key", "other");
+
+        assertThat(start(other).isForked()).isFalse();
+        await(() -> assertThat(restoring.isForked()).isTrue());
+    }
+
+    @Test
+    void member_that_is_merely_behind_reports_no_fork() throws IOException {
+        TestMember stale = newMember("stale");
+        putAndBackUp(member, "1");
+        stale.replicate(member, 1, 1);
+        member.startTerm();
+        putAndBackUp(member, "2");
+
+        assertThat(start(stale).isForked()).isFalse();
+    }
+}

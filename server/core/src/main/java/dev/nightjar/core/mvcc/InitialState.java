@@ -1,0 +1,81 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.core.mvcc;
+
+import dev.nightjar.core.mvcc.rows.Row;
+import dev.nightjar.core.mvcc.rows.RowTypes;
+import java.nio.ByteBuffer;
+import java.util.Iterator;
+
+/**
+ * What a store records about the state with which its cluster began. Each initial member writes that state on its own,
+ * and Raft assumes without checking that they all have the same. Apply thread only, except for {@link #digest}.
+ */
+public final class InitialState {
+    private static final byte[] ID = {};
+
+    private InitialState() {}
+
+    /** Adds a digest of the published state to the current batch. Reads the whole history. */
+    public static void recordDigest(MvccStore store) {
+        KvHash keys = store.computeHash(0, () -> false);
+        int sum = HistoryDigest.afterRaise(
+                HistoryDigest.afterRaise(HistoryDigest.of(keys.hash()), keys.revision()), keys.compactedRevision());
+        // A sum, because leases have no order. The cluster ID covers the members, and times are only labels.
+        for (Iterator<Row> rows = store.state().rows.all(); rows.hasNext(); ) {
+            Row row = rows.next();
+            if (row.type() != RowTypes.MEMBER && row.type() != RowTypes.TIME_JUMP) {
+                sum += HistoryDigest.addRow(1, row.type(), row.id(), row.body(), Integer.MAX_VALUE);
+            }
+        }
+        store.putRow(
+                RowTypes.INITIAL_DIGEST,
+                ID,
+                ByteBuffer.allocate(Integer.BYTES).putInt(HistoryDigest.of(sum)).array());
+    }
+
+    /** Returns that digest, which later members receive with their first snapshot, or {@link HistoryDigest#NONE}. */
+    public static int digest(MvccStore store) {
+        byte[] row = store.state().rows.get(RowTypes.INITIAL_DIGEST, ID);
+        return row == null ? HistoryDigest.NONE : ByteBuffer.wrap(row).getInt();
+    }
+
+    /**
+     * Leaves it to {@link #start} to raise the revision, because members cannot agree on a time before they have a log.
+     *
+     * @param offset see {@link RevisionClock}
+     */
+    public static void deferRaise(MvccStore store, long offset) {
+        store.putRow(
+                RowTypes.PENDING_RAISE,
+                ID,
+                ByteBuffer.allocate(Long.BYTES).putLong(offset).array());
+    }
+
+    /**
+     * Starts the {@link HistoryDigest} at a log entry, and carries out a deferred raise.
+     *
+     * @param nonce the random number of that entry
+     * @param millis its time
+     * @return whether the revision was raised; the caller must then compact the earlier ones
+     */
+    public static boolean start(MvccStore store, long nonce, long millis) {
+        store.setDigest(HistoryDigest.of(Long.hashCode(nonce)));
+        StoreState state = store.state();
+        byte[] pending = state.rows.get(RowTypes.PENDING_RAISE, ID);
+        if (pending == null) {
+            return false;
+        }
+        long revision = RevisionClock.at(millis) + ByteBuffer.wrap(pending).getLong();
+        if (revision <= store.currentRevision()) { // the leader's clock is behind that of the restore
+            revision = RevisionClock.offset(store.currentRevision(), 0, 0);
+        }
+        store.removeRow(RowTypes.PENDING_RAISE, ID);
+        store.putRaisedRevision(revision);
+        state.times.onRaise(state.batch, revision);
+        state.batch.raise(revision);
+        return true;
+    }
+}

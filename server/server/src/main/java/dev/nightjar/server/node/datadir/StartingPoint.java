@@ -1,0 +1,71 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.server.node.datadir;
+
+import dev.nightjar.consensus.jraft.RaftFiles.Origin;
+import dev.nightjar.core.mvcc.RevisionClock;
+import java.util.OptionalLong;
+
+/**
+ * Decides the Raft position, term and revision with which a member begins, for every source of its data.
+ *
+ * <pre>
+ *                                  index          term         revision
+ *   new cluster                    1              1            1
+ *   import of a stopped etcd       etcd's         etcd's       kept
+ *   snapshot restore, by any tool  1              from clock   kept, or raised by --bump-revision
+ *   backup restore, one member     the revision   from clock   from clock
+ *   backup restore, a cluster      1              from clock   from the first leader's clock
+ *   forced cluster                 continues      from clock   kept
+ * </pre>
+ *
+ * <p>No procedure changes an ID: as in etcd, they come from the flags or from the existing directory. Members of
+ * different histories or initial states are told apart by their handshake instead. But clients such as Patroni take a
+ * lower term under the same cluster ID for a stale member, and no file knows the last term of a lost cluster. Each
+ * procedure that may lose changes therefore takes its term from the {@link RevisionClock}.
+ *
+ * @param origin the entry that stands for the initial state; the same on all members
+ * @param minTerm the lower bound of this member's term; members need not agree on it
+ * @param revision the revision that the source must be raised to, or 0
+ * @param revisionBump the amount to add to the revision
+ * @param deferredOffset the offset from the clock, if the first log entry raises the revision
+ */
+public record StartingPoint(
+        Origin origin, long minTerm, long revision, long revisionBump, OptionalLong deferredOffset) {
+    static final StartingPoint NEW_CLUSTER = ofImport(Origin.FIRST);
+
+    /** Allows for one election per millisecond. */
+    private static final long REVISIONS_PER_TERM = 100;
+
+    /** Continues after the last entry of a member that has lost nothing. */
+    static StartingPoint ofImport(Origin last) {
+        return new StartingPoint(last, 0, 0, 0, OptionalLong.empty());
+    }
+
+    /** Begins with a restored state whose revision the operator has chosen. */
+    public static StartingPoint ofRestore(long revisionBump, long nowMillis) {
+        return new StartingPoint(Origin.FIRST, termAt(nowMillis), 0, revisionBump, OptionalLong.empty());
+    }
+
+    /**
+     * Begins with a state from an archive, at a revision that no client has seen.
+     *
+     * @param offset by how much the archive is ahead of the {@link RevisionClock}
+     * @param members the size of the new cluster
+     */
+    public static StartingPoint ofBackup(long offset, int members, long nowMillis) {
+        long revision = RevisionClock.at(nowMillis) + offset;
+        long term = revision / REVISIONS_PER_TERM;
+        // The bump compacts the history, of which members that have read different bases have different parts.
+        return members == 1
+                ? new StartingPoint(new Origin(revision, Origin.FIRST.term()), term, revision, 0, OptionalLong.empty())
+                : new StartingPoint(Origin.FIRST, term, 0, 1, OptionalLong.of(offset));
+    }
+
+    /** Returns the lower bound of the term after a restore or {@code --force-new-cluster}. */
+    static long termAt(long nowMillis) {
+        return RevisionClock.at(nowMillis) / REVISIONS_PER_TERM;
+    }
+}
