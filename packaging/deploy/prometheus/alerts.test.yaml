@@ -407,6 +407,20 @@ tests:
               summary: The backup of nightjar-restarting keeps falling more than a minute behind.
               runbook: docs/operating/runbook.md#the-backup-is-behind
 
+  - name: a fork alerts even if the server that has reported it is gone
+    interval: 1m
+    input_series:
+      - { series: 'nightjar_backup_forked{job="nightjar", instance="m1"}', values: 0 0 1 stale }
+    alert_rule_test:
+      - { alertname: NightjarBackupForked, eval_time: 1m, exp_alerts: [] }
+      - alertname: NightjarBackupForked
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { job: nightjar, severity: critical }
+            exp_annotations:
+              summary: The backup archive of nightjar holds changes from another server.
+              runbook: docs/operating/runbook.md#the-backup-has-forked
+
   - name: a new rejection alerts, but old ones do not
     interval: 1m
     input_series:

@@ -167,6 +167,15 @@ groups:
           summary: The backup of {{ $labels.job }} keeps falling more than a minute behind.
           runbook: docs/operating/runbook.md#the-backup-is-behind
 
+      # The server that reports a fork may be about to be replaced, so one sample counts.
+      - alert: NightjarBackupForked
+        expr: max by (job) (max_over_time(nightjar_backup_forked{job=~".*nightjar.*"}[15m])) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: The backup archive of {{ $labels.job }} holds changes from another server.
+          runbook: docs/operating/runbook.md#the-backup-has-forked
+
       - alert: NightjarWatcherLagging
         expr: nightjar_watch_lag_revisions{job=~".*nightjar.*", quantile="1"} > 1000
         for: 5m

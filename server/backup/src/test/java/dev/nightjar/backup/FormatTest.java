@@ -4,6 +4,7 @@
  */
 package dev.nightjar.backup;
 
+import org.junit.jupiter.params.provider.CsvSource;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -24,6 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  *
  * <p>A resource has one line for each file: its name and its content in Base64. Format 1 has a base in two parts at
  * revision 3, a delta with every kind of change up to revision 6, and the delta of a member that has restored itself.
+ * Format 2 has the same history.
  */
 class FormatTest extends ArchiveFixture {
     private void unpack(String resource) throws IOException {
@@ -46,9 +48,9 @@ class FormatTest extends ArchiveFixture {
     }
 
     @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void format_1_is_restored(boolean encrypted) throws IOException {
-        unpack(encrypted ? "format-1-encrypted.txt" : "format-1.txt");
+    @CsvSource({"1, false", "1, true", "2, false", "2, true"})
+    void format_is_restored(int format, boolean encrypted) throws IOException {
+        unpack("format-" + format + (encrypted ? "-encrypted.txt" : ".txt"));
         if (encrypted) {
             useKey("k");
         }

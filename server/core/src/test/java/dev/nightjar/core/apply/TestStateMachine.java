@@ -133,6 +133,11 @@ final class TestStateMachine implements AutoCloseable {
         return results.getFirst();
     }
 
+    /** Applies an entry with a time, in a given format. */
+    void applyTimed(int format, long millis, CommandType type, byte[] body) {
+        applier.apply(++index, CommandCodec.withTime(entry(type, body), millis).put(0, (byte) format));
+    }
+
     private static ByteBuffer entry(CommandType type, byte[] body) {
         ByteBuffer entry =
                 ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.COMMAND_HEADER_BYTES + body.length);

@@ -154,11 +154,12 @@ final class UpgradeTest {
 
             server.setUpgraded(true);
             server.start();
+            server.output().await("uploaded a base of the backup", TIMEOUT);
             awaitBackup(server, assertWrites(server));
             List<Object> after = readState(server, lease);
             var _ = server.terminate();
 
-            assertThat(bases()).as("the old chain continues").isNotEmpty().isEqualTo(bases);
+            assertThat(bases()).containsAll(bases).hasSize(bases.size() + 1);
             backup(NightjarProcess.launcherCommand(), "verify", concat(archive, "--scratch-dir=" + directory));
             assertThat(restore(NightjarProcess.launcherCommand(), archive, lease))
                     .isEqualTo(after);
@@ -264,26 +265,21 @@ final class UpgradeTest {
         }
     }
 
-    /** Replace this with a test of the refusal when the peer protocol changes. */
     @Test
-    void members_of_both_releases_work_together() {
-        AtomicBoolean upgraded = new AtomicBoolean();
-        BiFunction<Path, List<String>, ServerUnderTest> newServer = (path, flags) -> {
-            UpgradableServer server = new UpgradableServer(path, flags);
-            server.setUpgraded(upgraded.get());
-            return server;
-        };
-        try (Cluster cluster =
-                Cluster.start(newServer, directory, 1, "--snapshot-count=50", "--strict-reconfig-check=false")) {
-            long lease = grantWithKey(cluster.api(0));
-            upgraded.set(true);
-            joinFromSnapshot(cluster);
-            assertServes(cluster, lease);
+    void member_that_is_upgraded_alone_is_refused_and_can_return() {
+        try (Cluster cluster = Cluster.start(UpgradableServer::new, directory, 3)) {
+            UpgradableServer early = server(cluster, 2);
+            var _ = early.terminate();
+            early.setUpgraded(true);
 
-            upgrade(cluster, 0);
-            upgraded.set(false);
-            joinFromSnapshot(cluster);
-            assertServes(cluster, lease);
+            early.launch();
+
+            early.output().await("incompatible peer protocol", TIMEOUT);
+            Await.untilSuccess("a write", TIMEOUT, () -> cluster.api(0).put("key", "value"));
+            var _ = early.terminate();
+            early.setUpgraded(false);
+            early.start();
+            cluster.api(2).resetBackoff();
             cluster.awaitConvergence();
         }
         FreshServer.deleteTree(directory);
@@ -291,51 +287,6 @@ final class UpgradeTest {
 
     private static UpgradableServer server(Cluster cluster, int member) {
         return (UpgradableServer) cluster.server(member);
-    }
-
-    private static void upgrade(Cluster cluster, int member) {
-        UpgradableServer server = server(cluster, member);
-        var _ = server.terminate();
-        server.setUpgraded(true);
-        server.start();
-        cluster.api(member).resetBackoff();
-        Await.untilSuccess("a write", TIMEOUT, () -> cluster.api(member).put("upgraded", ""));
-    }
-
-    /** Adds a voter, which can only catch up from a Raft snapshot. */
-    private static void joinFromSnapshot(Cluster cluster) {
-        Replicas.awaitLogTruncation(List.of(cluster.server(cluster.leader()).endpoint()));
-        int member = cluster.addLearner();
-        String endpoint = cluster.server(member).endpoint();
-        Await.until("a received snapshot", TIMEOUT, () -> Replicas.snapshotsReceived(endpoint) > 0);
-        MemberPromoteRequest promote =
-                MemberPromoteRequest.newBuilder().setID(cluster.id(member)).build();
-        Await.untilSuccess("the promotion", TIMEOUT, () -> {
-            var _ = cluster.api(0).cluster().memberPromote(promote);
-        });
-    }
-
-    /** Lets each member lead in turn, and checks writes, linearizable reads and renewals on all of them. */
-    private static void assertServes(Cluster cluster, long lease) {
-        for (int leader = 0; leader < cluster.size(); leader++) {
-            MoveLeaderRequest move = MoveLeaderRequest.newBuilder()
-                    .setTargetID(cluster.id(leader))
-                    .build();
-            Await.untilSuccess("a leadership transfer", TIMEOUT, () -> {
-                var _ = cluster.api(cluster.leader()).maintenance().moveLeader(move);
-            });
-            for (int member = 0; member < cluster.size(); member++) {
-                ApiClient writer = cluster.api(member);
-                ApiClient reader = cluster.api((member + 1) % cluster.size());
-                Await.untilSuccess("a write, a read and a renewal", TIMEOUT, () -> {
-                    long revision = writer.put("current", "");
-                    assertThat(range(reader, "current", 0).getFirst().getModRevision())
-                            .isGreaterThanOrEqualTo(revision);
-                    assertThat(reader.log(revision)).anyMatch(entry -> entry.getTimeMs() > 0 && entry.hasAuthor());
-                    assertAlive(reader, lease);
-                });
-            }
-        }
     }
 
     private static long grantWithKey(ApiClient api) {
