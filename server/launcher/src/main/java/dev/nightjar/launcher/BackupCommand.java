@@ -17,10 +17,7 @@ import dev.nightjar.cli.ProgressBar;
 import dev.nightjar.core.backup.RestoreSource;
 import dev.nightjar.core.mvcc.KvHash;
 import dev.nightjar.core.storage.StoreFailedException;
-import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.bootstrap.Bootstrap;
-import dev.nightjar.server.config.LogLevel;
-import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.node.datadir.MemberInitializer;
 import dev.nightjar.server.node.datadir.StartingPoint;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
@@ -90,7 +87,6 @@ final class BackupCommand extends Subcommand {
             } catch (IllegalArgumentException e) {
                 throw usageError(String.valueOf(e.getMessage()));
             }
-            Logging.startOnStderr(LogLevel.ERROR, ServerConfig.LogFormat.CONSOLE);
             Runtime.getRuntime().addShutdownHook(new Thread(this::deleteScratch));
             try (Archive archive = Archive.open(location, keyFile, oldKeyFiles)) {
                 run(archive, Catalog.list(archive));

@@ -49,6 +49,9 @@ public final class Main {
     /** The check is infrequent because its cost grows with the number of open descriptors. */
     private static final int DESCRIPTOR_CHECK_INTERVAL_SECONDS = 30;
 
+    /** The commands that run parts of the server, of which only errors are logged. */
+    private static final List<String> OFFLINE_COMMANDS = List.of("backup", "snapshot", "store");
+
     private final ServerProcess.Launcher launcher;
     private final PrintStream out;
     private final PrintStream err;
@@ -112,7 +115,7 @@ public final class Main {
     /** Returns the exit code, or {@link #KEEP_RUNNING} if a server has started. */
     int run(List<String> arguments, Map<String, String> environment) {
         if (isSubcommand(arguments)) {
-            return new RootCommand(out, err, environment).run(arguments);
+            return runSubcommand(arguments, environment);
         }
         return switch (CommandLine.read(arguments, environment)) {
             case StartRequest.Serve serve -> serve(serve, arguments, new SystemdNotifier(environment));
@@ -144,6 +147,18 @@ public final class Main {
                 yield EXIT_USAGE;
             }
         };
+    }
+
+    private int runSubcommand(List<String> arguments, Map<String, String> environment) {
+        if (OFFLINE_COMMANDS.contains(arguments.getFirst())) {
+            try {
+                Logging.startOnStderr(LogLevel.ERROR, LogFormat.CONSOLE);
+            } catch (IOException e) {
+                reportLogFailure(e);
+                return EXIT_FAILURE;
+            }
+        }
+        return new RootCommand(out, err, environment).run(arguments);
     }
 
     private int serve(StartRequest.Serve serve, List<String> arguments, SystemdNotifier systemd) {

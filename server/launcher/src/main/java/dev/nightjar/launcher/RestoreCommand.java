@@ -9,11 +9,8 @@ import dev.nightjar.core.backup.SnapshotFile;
 import dev.nightjar.core.backup.StateSize;
 import dev.nightjar.core.backup.StoreRestore;
 import dev.nightjar.core.bbolt.Database;
-import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.budget.ResourceBudget;
-import dev.nightjar.server.config.LogLevel;
-import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.Version;
 import dev.nightjar.server.node.datadir.MemberInitializer;
 import dev.nightjar.server.node.datadir.StartingPoint;
@@ -77,7 +74,6 @@ final class RestoreCommand extends Subcommand {
         if ((revisionBump > 0) != markCompacted) {
             throw usageError("--bump-revision and --mark-compacted must be used together");
         }
-        Logging.startOnStderr(LogLevel.ERROR, ServerConfig.LogFormat.CONSOLE);
         Bootstrap bootstrap = memberOptions.bootstrap(this);
         MemberInitializer member = memberOptions.initializer(bootstrap);
         try (Arena arena = Arena.ofConfined()) {

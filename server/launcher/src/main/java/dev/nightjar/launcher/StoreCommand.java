@@ -7,9 +7,6 @@ package dev.nightjar.launcher;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.core.mvcc.offline.StoreStats;
-import dev.nightjar.launcher.log.Logging;
-import dev.nightjar.server.config.LogLevel;
-import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.node.datadir.OfflineDataDirectory;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
 import java.io.IOException;
@@ -102,7 +99,6 @@ final class StoreCommand extends Subcommand {
     }
 
     private OfflineDataDirectory open() throws IOException, UnusableFilesException {
-        Logging.startOnStderr(LogLevel.ERROR, ServerConfig.LogFormat.CONSOLE);
         return OfflineDataDirectory.open(Path.of(dataDir), walDir.isEmpty() ? null : Path.of(walDir));
     }
 
