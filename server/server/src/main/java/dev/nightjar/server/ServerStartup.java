@@ -280,8 +280,7 @@ final class ServerStartup {
                 && backup.restoresAtStart()
                 && !Identity.existsIn(member.dataDir())) {
             try {
-                StartupRestore.run(
-                        backup, archive, initializer, environment.clock().millis());
+                StartupRestore.run(backup, archive, initializer, environment.clock());
             } catch (IOException e) {
                 throw new StartupException("cannot restore the backup: " + FileErrors.describe(e), e);
             }

@@ -14,6 +14,7 @@ import dev.nightjar.server.node.datadir.MemberInitializer;
 import dev.nightjar.server.node.datadir.StartingPoint;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
 import java.io.IOException;
+import java.time.InstantSource;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -26,10 +27,9 @@ public final class StartupRestore implements Restore.Listener {
     /**
      * Fills an empty data directory, unless the configuration allows an empty archive and that is what it finds.
      *
-     * @param nowMillis the wall clock
      * @throws IOException if the archive cannot be read, restored or written
      */
-    public static void run(BackupConfig config, Archive archive, MemberInitializer member, long nowMillis)
+    public static void run(BackupConfig config, Archive archive, MemberInitializer member, InstantSource clock)
             throws IOException, UnusableFilesException {
         Catalog catalog = Catalog.list(archive);
         int histories = catalog.branches().size();
@@ -45,6 +45,8 @@ public final class StartupRestore implements Restore.Listener {
             return;
         }
         Restore restore = new Restore(archive, catalog.select(null), RestoreTarget.LATEST, new StartupRestore());
+        // After the listing, or an upload that the previous server makes meanwhile would look like a wrong clock.
+        long nowMillis = clock.millis();
         StartingPoint start = StartingPoint.ofBackup(catalog.clockOffset(nowMillis), 1, nowMillis);
         var result = restore.resume(
                 start.origin().index(), start.revision(), nowMillis, source -> member.restoreAtStart(source, start));
