@@ -12,12 +12,15 @@ import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.backup.Archive;
 import dev.nightjar.backup.Catalog;
 import dev.nightjar.backup.storage.ArchiveUrl;
+import dev.nightjar.server.NightjarServer;
 import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.testkit.LocalMember;
 import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.ServerHttp;
+import dev.nightjar.verify.driver.ServerKind;
+import dev.nightjar.verify.driver.ServerUnderTest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,6 +29,8 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -71,22 +76,83 @@ class ContinuousBackupTest {
         }
     }
 
-    @Test
-    void graceful_stop_uploads_the_last_changes() throws Exception {
-        try (LocalCluster cluster = LocalCluster.start(settings().with("backup-interval", "1h"));
-                ApiClient api = new ApiClient(endpoint(cluster.member(0)))) {
-            awaitBackup(cluster.member(0), 1);
+    /** Returns a revision that waits for the interval. */
+    private static long putUntilPending(LocalMember member) {
+        try (ApiClient api = new ApiClient(endpoint(member))) {
+            awaitBackup(member, 1);
             var _ = api.put("a", "1");
             // The first delta does not wait for the interval.
             Await.until("a change that waits", TIMEOUT, () -> {
                 var _ = api.put("a", "2");
-                return metric(cluster.member(0), LAG) > 0;
+                return metric(member, LAG) > 0;
             });
-            long last = api.put("a", "3");
+            return api.put("a", "3");
+        }
+    }
+
+    private Path beginOutage() throws IOException {
+        Path away = Files.move(archive(), directory.resolve("away"));
+        Files.createFile(archive());
+        return away;
+    }
+
+    private void endOutage(Path away) throws IOException {
+        // Atomically, or a retry could create a new archive in between.
+        Files.move(
+                Files.createSymbolicLink(directory.resolve("link"), away), archive(), StandardCopyOption.ATOMIC_MOVE);
+    }
+
+    @Test
+    void graceful_stop_uploads_the_last_changes() throws Exception {
+        try (LocalCluster cluster = LocalCluster.start(settings().with("backup-interval", "1h"))) {
+            long last = putUntilPending(cluster.member(0));
 
             cluster.member(0).stop();
 
             assertThat(periods()).containsExactly(last);
+        }
+    }
+
+    @Test
+    void graceful_stop_outlasts_an_outage_of_the_archive() throws Exception {
+        try (LocalCluster cluster = LocalCluster.start(
+                        settings().with("backup-interval", "1h").with("backup-shutdown-timeout", "1m"));
+                LogCapture log = new LogCapture()) {
+            LocalMember member = cluster.member(0);
+            NightjarServer server = Objects.requireNonNull(member.server());
+            long last = putUntilPending(member);
+            Path away = beginOutage();
+
+            CompletableFuture<Void> stop = CompletableFuture.runAsync(member::stop, Thread.ofPlatform()::start);
+            Await.until(
+                    "a failed upload",
+                    TIMEOUT,
+                    () -> !log.linesWith("backup failed; retrying").isEmpty());
+            endOutage(away);
+            stop.join();
+
+            assertThat(server.isBackupIncomplete()).isFalse();
+            assertThat(periods()).containsExactly(last);
+        }
+    }
+
+    @Test
+    @Tag("backup")
+    void sigterm_during_a_longer_outage_names_the_missing_revisions_and_exits_with_1() throws IOException {
+        List<String> flags = List.of("--backup-url=" + archive().toUri(), "--backup-shutdown-timeout=1s");
+        try (ServerUnderTest server = ServerKind.NIGHTJAR.newServer(directory.resolve("server"), flags)) {
+            server.start();
+            Await.until("the first base", TIMEOUT, () -> ServerHttp.metric(server, "nightjar_backup_revision") == 1);
+            var _ = beginOutage();
+            try (ApiClient api = new ApiClient(server.endpoint())) {
+                var _ = api.put("a", "1");
+                var _ = api.put("a", "2");
+            }
+
+            assertThat(server.terminate()).isOne();
+            assertThat(server.output().lines())
+                    .anyMatch(line -> line.contains("stopping before all changes are backed up")
+                            && line.contains("revisions 2 to 3"));
         }
     }
 
@@ -105,8 +171,7 @@ class ContinuousBackupTest {
             Files.delete(archive());
             awaitBackup(member, first);
 
-            Path away = Files.move(archive(), directory.resolve("away"));
-            Files.createFile(archive());
+            Path away = beginOutage();
             ByteString value = ByteString.copyFrom(new byte[quotaBytes / 16]);
             long last = 0;
             for (int round = 0; round < 8; round++) {
@@ -122,11 +187,7 @@ class ContinuousBackupTest {
             Await.until("free space", TIMEOUT, () -> metric(member, "nightjar_store_removed_bytes") <= quotaBytes);
             assertThat(metric(member, LAG)).isPositive();
 
-            // Atomically, or a retry could create a new archive in between.
-            Files.move(
-                    Files.createSymbolicLink(directory.resolve("link"), away),
-                    archive(),
-                    StandardCopyOption.ATOMIC_MOVE);
+            endOutage(away);
             awaitBackup(member, last);
             assertThat(periods()).containsExactly(first, last);
         }
