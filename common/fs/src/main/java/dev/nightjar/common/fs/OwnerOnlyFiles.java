@@ -4,17 +4,13 @@
  */
 package dev.nightjar.common.fs;
 
-import java.io.BufferedOutputStream;
-import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.io.RandomAccessFile;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.OpenOption;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFileAttributes;
 import java.nio.file.attribute.PosixFilePermission;
@@ -39,28 +35,11 @@ public final class OwnerOnlyFiles {
 
     /**
      * Opens a log file for appending. An existing file keeps its mode. A partial last line, as left by a full disk,
-     * is terminated so that it cannot corrupt the next line.
+     * is terminated so that it cannot corrupt the next line. If the file is renamed or deleted, as by logrotate, the
+     * next write opens the path again.
      */
     public static OutputStream openLog(Path path) throws IOException {
-        if (!Files.exists(path)) {
-            open(path, StandardOpenOption.CREATE, StandardOpenOption.WRITE).close();
-        }
-        boolean partialLine = Files.isRegularFile(path) && Files.isReadable(path) && endsWithPartialLine(path);
-        OutputStream out = new FileOutputStream(path.toFile(), true);
-        if (partialLine) {
-            // Deferred until the next line is flushed, so that opening succeeds even if the disk is still full.
-            out = new BufferedOutputStream(out);
-            out.write('\n');
-        }
-        return out;
-    }
-
-    private static boolean endsWithPartialLine(Path path) throws IOException {
-        try (RandomAccessFile file = new RandomAccessFile(path.toFile(), "r")) {
-            file.seek(Math.max(0, file.length() - 1));
-            int last = file.read();
-            return last >= 0 && last != '\n';
-        }
+        return new LogFile(path);
     }
 
     /** Like {@link Files#createFile}. */

@@ -46,6 +46,19 @@ class LogOutputTest {
         assertThat(file).hasContent("one\ntw\nthree\nfour\n");
     }
 
+    @Test
+    void renamed_file_is_created_again() throws IOException {
+        Path file = directory.resolve("etcd.log");
+        try (LogOutput output = LogOutput.file(file)) {
+            write(output, "one");
+            Path rotated = Files.move(file, directory.resolve("etcd.log.1"));
+            write(output, "two");
+
+            assertThat(rotated).hasContent("one\n");
+            assertThat(file).hasContent("two\n");
+        }
+    }
+
     private static void write(LogOutput output, String line) {
         byte[] bytes = (line + "\n").getBytes(StandardCharsets.US_ASCII);
         output.write(bytes, 0, bytes.length);

@@ -15,6 +15,7 @@ import dev.nightjar.server.audit.AuditEvent.Outcome;
 import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -26,6 +27,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(120)
 final class AuditLogTest {
@@ -91,6 +94,27 @@ final class AuditLogTest {
         }
         assertThat(values("user")).containsExactly(hostile, "x".repeat(256) + "...");
         assertThat(Files.readString(file)).matches("([ -~]{1,700}\n){2}");
+        assertThat(Files.getPosixFilePermissions(file)).isEqualTo(PosixFilePermissions.fromString("rw-------"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"nocreate", "create", "delete", "copytruncate"})
+    void next_line_after_an_external_rotation_is_written_to_the_path(String method) throws IOException {
+        AuditFile audit = new AuditFile(file, OwnerOnlyFiles::openLog);
+        assertThat(audit.write("before\n".getBytes(StandardCharsets.UTF_8))).isTrue();
+        switch (method) {
+            case "delete" -> Files.delete(file);
+            case "copytruncate" -> Files.writeString(file, "");
+            default -> Files.move(file, file.resolveSibling("audit.log.1"));
+        }
+        if (method.equals("create")) {
+            OwnerOnlyFiles.createFile(file);
+        }
+
+        assertThat(audit.write("after\n".getBytes(StandardCharsets.UTF_8))).isTrue();
+        audit.close();
+
+        assertThat(file).hasContent("after\n");
         assertThat(Files.getPosixFilePermissions(file)).isEqualTo(PosixFilePermissions.fromString("rw-------"));
     }
 
