@@ -8,7 +8,7 @@ x-member: &member
   user: "2379:2379"
   restart: unless-stopped
   mem_limit: 1g
-  stop_grace_period: 30s
+  stop_grace_period: 40s # 7 s of draining, 20 s of --backup-shutdown-timeout, and closing the store
   read_only: true
   tmpfs:
     - /tmp:exec,mode=1777 # Netty extracts its native libraries here

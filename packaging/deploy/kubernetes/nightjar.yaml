@@ -58,6 +58,7 @@ spec:
     spec:
       enableServiceLinks: false # the server would read variables such as NIGHTJAR_PORT as unknown settings
       automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 40 # 7 s of draining, 20 s of --backup-shutdown-timeout, and closing the store
       securityContext:
         runAsNonRoot: true
         runAsUser: 2379

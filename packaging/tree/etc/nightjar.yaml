@@ -21,8 +21,11 @@ auto-compaction-retention: 1h
 # The store size at which writes that add data are rejected. 0 means 2 GiB.
 quota-backend-bytes: 0
 
-# For a continuous backup to a directory or an S3 bucket, set:
+# For a continuous backup to an S3 bucket, set:
 # backup-url: s3://bucket/prefix
+# For a directory, run `install -d -o nightjar -g nightjar -m 700 /mnt/backup` and set the following. Another path must
+# be added to ReadWritePaths= of the systemd unit.
+# backup-url: file:///mnt/backup
 
 # To enable TLS, use https in the client URLs and set:
 # client-transport-security:

@@ -6,6 +6,7 @@ package dev.nightjar.launcher;
 
 import static dev.nightjar.server.config.ServerUrl.toStrings;
 
+import dev.nightjar.common.fs.FileErrors;
 import dev.nightjar.launcher.log.Logging;
 import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.StartupException;
@@ -258,7 +259,7 @@ final class ServerProcess {
     private void logStartFailure(Exception failure) {
         String message = failure instanceof InvalidPathException invalid
                 ? ProcessInput.describe(invalid)
-                : String.valueOf(failure.getMessage());
+                : FileErrors.withAdvice(String.valueOf(failure.getMessage()));
         boolean namesFlag = message.contains("--initial-cluster ") || message.contains("--initial-cluster=");
         if (!namesFlag || failure.getCause() instanceof UnusableFilesException) {
             // Bitnami's entry point responds to "fatal" by deleting the data, which etcd can still use.

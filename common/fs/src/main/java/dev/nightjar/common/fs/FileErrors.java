@@ -23,6 +23,9 @@ public final class FileErrors {
             "The disk is full", // ERROR_HANDLE_DISK_FULL
             "the storage quota was exceeded"); // ERROR_DISK_QUOTA_EXCEEDED
 
+    private static final String READ_ONLY_ADVICE =
+            "; mount it writable, or under systemd create the directory and add it to ReadWritePaths= of the unit";
+
     private FileErrors() {}
 
     /** Returns the path and the reason for an operator. Several exceptions state the reason only in their type. */
@@ -34,8 +37,15 @@ public final class FileErrors {
             case FileAlreadyExistsException _ -> "file exists: " + message;
             case NotDirectoryException _ -> "not a directory: " + message;
             case DirectoryNotEmptyException _ -> "directory not empty: " + message;
-            default -> message == null ? failure.toString() : message;
+            default -> message == null ? failure.toString() : withAdvice(message);
         };
+    }
+
+    /** Adds the cure to a message about a read-only file system, which a service's sandbox causes on a writable disk. */
+    public static String withAdvice(String message) {
+        return message.contains("Read-only file system") && !message.contains(READ_ONLY_ADVICE)
+                ? message + READ_ONLY_ADVICE
+                : message;
     }
 
     /**

@@ -11,6 +11,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.util.LogbackMDCAdapter;
 import ch.qos.logback.core.OutputStreamAppender;
 import ch.qos.logback.core.filter.Filter;
+import dev.nightjar.common.fs.FileErrors;
 import dev.nightjar.common.fs.OwnerOnlyFiles;
 import dev.nightjar.server.audit.AuditFile;
 import dev.nightjar.server.config.LogLevel;
@@ -166,7 +167,7 @@ public final class Logging {
             ExecutorService background = newSerialExecutor("nightjar-log-files");
             return new LogOutput(() -> new RollingLogFile(path, rotation, background));
         } catch (IOException e) {
-            throw new IOException("open sink \"" + path + "\": " + e.getMessage(), e);
+            throw new IOException("open sink \"" + path + "\": " + FileErrors.describe(e), e);
         }
     }
 
