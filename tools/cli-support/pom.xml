@@ -12,12 +12,24 @@
 
   <artifactId>nightjar-cli-support</artifactId>
   <name>Nightjar cli</name>
-  <description>Command-line conventions shared by the launcher and the client: help, usage errors and completion.</description>
+  <description>Command-line conventions shared by the launcher and the client: help, usage errors, completion and output.</description>
 
   <dependencies>
     <dependency>
       <groupId>info.picocli</groupId>
       <artifactId>picocli</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>com.google.protobuf</groupId>
+      <artifactId>protobuf-java</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>com.google.code.gson</groupId>
+      <artifactId>gson</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.github.java-diff-utils</groupId>
+      <artifactId>java-diff-utils</artifactId>
     </dependency>
   </dependencies>
 </project>

@@ -13,6 +13,7 @@ import java.time.LocalTime;
 import java.time.OffsetDateTime;
 import java.time.ZoneId;
 import java.time.ZonedDateTime;
+import java.time.format.DateTimeFormatter;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
@@ -23,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * A point in the history: a revision or a time.
  *
  * <p>A time selects the state before any change with that time. So the time that {@code log} prints for a change
- * selects a state without it, even if the change fell on the first millisecond of its second.
+ * selects a state without it.
  *
  * @param revision 0 if this is a time
  * @param time null if this is a revision
@@ -36,6 +37,8 @@ public record Moment(long revision, @Nullable Instant time) {
     public static final String FORMS = "a revision, an age (10m, 2d), a local time (14:05, 2026-12-29T14:05)"
             + " or RFC 3339 (2026-12-29T13:05:00Z)";
 
+    private static final DateTimeFormatter RFC_3339 =
+            DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSSXXX", Locale.ROOT);
     private static final Pattern AGE_PART = Pattern.compile("(\\d+(?:\\.\\d+)?)(ms|[dhms])");
     private static final Pattern AGE = Pattern.compile("(?:" + AGE_PART.pattern() + ")+");
 
@@ -52,6 +55,15 @@ public record Moment(long revision, @Nullable Instant time) {
         }
     }
 
+    /** Formats a Unix time with the local offset. The result needs no quotes in a shell, and parses to the same instant. */
+    public static String format(long millis) {
+        return format(millis, ZoneId.systemDefault());
+    }
+
+    static String format(long millis, ZoneId zone) {
+        return RFC_3339.format(Instant.ofEpochMilli(millis).atZone(zone));
+    }
+
     /** A local time that occurs twice, at the end of daylight saving time, means the first occurrence. */
     static Instant parseTime(String text, ZonedDateTime now) {
         String iso = text.replace(' ', 'T').toUpperCase(Locale.ROOT);
@@ -66,7 +78,9 @@ public record Moment(long revision, @Nullable Instant time) {
                 return latest.atZone(now.getZone()).toInstant();
             }
             if (iso.matches(".*T.*[-+Z].*")) {
-                return OffsetDateTime.parse(iso).toInstant();
+                // The server's log has no colon in its offsets.
+                return OffsetDateTime.parse(iso.replaceFirst("([-+]\\d\\d)(\\d\\d)$", "$1:$2"))
+                        .toInstant();
             }
             return LocalDateTime.parse(iso.contains("T") ? iso : iso + "T00:00")
                     .atZone(now.getZone())

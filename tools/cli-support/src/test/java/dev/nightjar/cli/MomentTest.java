@@ -32,6 +32,7 @@ class MomentTest {
         2026-12-29T14:05              | 2026-12-29T13:05:00Z
         2026-12-29t14:05:11.25z       | 2026-12-29T14:05:11.250Z
         2026-12-29 14:05:11-05:00     | 2026-12-29T19:05:11Z
+        2026-12-29T14:05:11.2501+0530 | 2026-12-29T08:35:11.250100Z
         """)
     void time_is_parsed(String text, Instant expected) {
         assertThat(Moment.parseTime(text, NOW)).isEqualTo(expected);
@@ -49,5 +50,14 @@ class MomentTest {
             })
     void anything_else_is_rejected(String text) {
         assertThatIllegalArgumentException().isThrownBy(() -> Moment.parse(text));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"2026-10-25T00:30:00.001Z", "2026-10-25T01:30:00.001Z"})
+    void printed_time_is_one_shell_word_for_the_same_instant_in_any_zone(Instant time) {
+        String printed = Moment.format(time.toEpochMilli(), NOW.getZone());
+
+        assertThat(printed).matches("2026-10-25T02:30:00\\.001\\+0[12]:00");
+        assertThat(Moment.parse(printed).time()).isEqualTo(time);
     }
 }

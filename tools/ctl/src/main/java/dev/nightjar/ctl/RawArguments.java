@@ -6,7 +6,7 @@ package dev.nightjar.ctl;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.cli.Platform;
-import dev.nightjar.ctl.client.RawText;
+import dev.nightjar.cli.text.RawText;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;

@@ -28,7 +28,6 @@ import java.io.PrintStream;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -80,7 +79,7 @@ class LogTest {
         Run all = ctl("log f/ --since " + first);
         assertThat(all.err()).isEmpty();
         assertThat(all.out().lines().skip(1))
-                .allMatch(row -> row.matches(" +\\d+  [-\\d]{10} [:\\d]{8}  127.0.0.1:\\d+ .*"));
+                .allMatch(row -> row.matches(" +\\d+  [-\\d]{10}T\\S+  127.0.0.1:\\d+ .*"));
         assertThat(changes(all.out())).containsExactly("deleted 2 keys under f/", "put f/b", "put f/a", "put f/a");
         assertThat(changes(ctl("log f/ --kind put --limit 2 --author 127.0.0.1").out()))
                 .containsExactly("put f/b", "put f/a");
@@ -100,7 +99,7 @@ class LogTest {
     @CsvSource(delimiter = '|', textBlock = """
         --since 3 --until 2                   | --since is after --until
         --since 1m --until 2m                 | is not before --until
-        --since 2026-01-01 --until 2026-01-01 | is not before --until (2026-01-01 00:00:00)
+        --since 2026-01-01 --until 2026-01-01 | is not before --until (2026-01-01T00:00:00.000
         --until 2 --follow                    | --follow and --until cannot be set at the same time
         --since 999999 --follow               | --since is a future revision
         --until -1                            | must not be negative
@@ -125,17 +124,18 @@ class LogTest {
     @Test
     void time_of_a_change_selects_the_state_before_it() {
         long good = put("t/a", "good");
-        awaitClock(time(good).truncatedTo(ChronoUnit.SECONDS).plusSeconds(1));
         long bad = put("t/a", "bad");
         String[] row =
                 ctl("log t/ --limit 1").out().lines().toList().getLast().strip().split(" +", -1);
-        String printed = row[1] + "T" + row[2];
+        String printed = row[1];
 
         Run get = ctl("get t/a --rev " + time(bad));
         assertThat(get.out()).isEqualTo("t/a\ngood\n");
-        assertThat(get.err()).startsWith("Using revision " + good + " of 2");
+        assertThat(get.err())
+                .isEqualTo("Using revision " + good + " ("
+                        + Moment.format(time(good).toEpochMilli() + 1) + ").\n");
         assertThat(ctl("get t/a --rev " + time(bad).plusMillis(1)).out()).isEqualTo("t/a\nbad\n");
-        assertThat(ctl("diff t/ --from " + row[2] + " --to 0s").out()).isEqualTo("~ \"t/a\" \"good\" -> \"bad\"\n");
+        assertThat(ctl("diff t/ --from " + printed + " --to 0s").out()).isEqualTo("~ \"t/a\" \"good\" -> \"bad\"\n");
         assertThat(ctl("revert t/ -y --to " + printed).out()).contains("back to " + good + ": 1 to put");
         try (Running watch = new Running("watch t/a --rev " + printed, InputStream.nullInputStream())) {
             watch.await(() -> watch.out().endsWith("good\n") && watch.out().contains("bad"));
@@ -156,7 +156,7 @@ class LogTest {
             typed.flush();
             watch.await(() -> watch.out().endsWith("after\n"));
             assertThat(watch.out()).isEqualTo("PUT\ni/a\nafter\n");
-            assertThat(watch.err()).contains("watch was not started (2020-01-01 00:00:00 ");
+            assertThat(watch.err()).contains("watch was not started (2020-01-01T00:00:00.000");
 
             typed.write("watch i/a --rev 2pm\n".getBytes(UTF_8));
             typed.flush();
@@ -270,7 +270,7 @@ class LogTest {
             ctl("put u/b x --user root:pw");
             follow.await(() -> follow.out().endsWith("u/b\n"));
 
-            assertThat(follow.out()).containsPattern(":\\d\\d  - +put u/a\n.*:\\d\\d  - +put u/b\n");
+            assertThat(follow.out()).containsPattern(":\\S+  - +put u/a\n.*:\\S+  - +put u/b\n");
             assertThat(follow.err()).contains("authors are hidden");
             assertThat(ctl("log u/ --author root --user root:pw").out()).contains("  root    put u/a");
             assertThat(ctl("log u/ --author root --user ann:pw").err()).startsWith("Error: cannot use --author");
@@ -343,7 +343,7 @@ class LogTest {
     private static List<String> changes(String table) {
         return table.lines()
                 .skip(1)
-                .map(line -> line.replaceFirst("^ {10}|^.{31}\\S+ +", ""))
+                .map(line -> line.replaceFirst("^ {10}|^ *(\\S+ +){3}", ""))
                 .toList();
     }
 

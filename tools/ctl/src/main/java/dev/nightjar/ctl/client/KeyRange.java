@@ -5,6 +5,7 @@
 package dev.nightjar.ctl.client;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.cli.text.RawText;
 
 /**
  * A key or key range in the encoding of the etcd API. String arguments are {@link RawText}.

@@ -5,9 +5,9 @@
 package dev.nightjar.ctl.command;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.cli.text.RawText;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.RawText;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;

@@ -9,7 +9,6 @@ import dev.nightjar.cli.Moment;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.print.Times;
 import java.time.Instant;
 
 /** Asks a server for the revision of a {@link Moment}. */
@@ -28,18 +27,22 @@ public final class Moments {
         }
         FindRevisionResponse found = findBefore(connection, time);
         if (found.getRevision() == 0) {
-            long oldestUsable = found.getOldestTimeMs() + 1000; // it is printed rounded down to the second
             throw new CtlException(
                     ExitCode.ERROR,
                     "%s %s; the oldest available time is %s, and the oldest revision with a time is %d"
                             .formatted(
-                                    Times.local(time.toEpochMilli()),
+                                    Moment.format(time.toEpochMilli()),
                                     found.getCompacted() ? "has been compacted" : "is before the first recorded time",
-                                    Times.rfc3339(oldestUsable),
+                                    timeIncluding(found.getOldestTimeMs()),
                                     found.getOldestRevision()));
         }
-        console.notice("Using revision " + found.getRevision() + " of " + Times.local(found.getTimeMs()) + ".");
+        console.notice("Using revision " + found.getRevision() + " (" + timeIncluding(found.getTimeMs()) + ").");
         return found.getRevision();
+    }
+
+    /** Returns the first time that selects a state with a change. */
+    private static String timeIncluding(long changeMillis) {
+        return Moment.format(changeMillis + 1);
     }
 
     /**

@@ -4,9 +4,9 @@
  */
 package dev.nightjar.ctl.command;
 
+import dev.nightjar.cli.text.RawText;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.RawText;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -34,6 +34,8 @@ import dev.nightjar.api.v1.StreamInfo;
 import dev.nightjar.api.v1.SubscribeResponse;
 import dev.nightjar.api.v1.WatcherInfo;
 import dev.nightjar.api.v1.WatcherTotals;
+import dev.nightjar.cli.text.Numbers;
+import dev.nightjar.cli.text.Quoted;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -305,7 +307,7 @@ final class FieldsPrinter extends Printer {
     }
 
     private String lease(long id) {
-        return hex ? Formats.leaseId(id) : Long.toString(id);
+        return hex ? Numbers.leaseId(id) : Long.toString(id);
     }
 
     private String id(long id) {

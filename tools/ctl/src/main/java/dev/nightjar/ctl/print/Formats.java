@@ -14,15 +14,10 @@ import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.api.v1.SubscribeResponse;
 import dev.nightjar.ctl.client.KeyRange;
-import java.math.BigInteger;
 import java.util.List;
 
 /** Formats individual values like etcdctl. */
 public final class Formats {
-
-    private static final String[] SIZE_UNITS = {"B", "kB", "MB", "GB", "TB", "PB", "EB"};
-
-    private static final int UNIT_FACTOR = 1000;
 
     private Formats() {}
 
@@ -89,32 +84,9 @@ public final class Formats {
         return ByteString.copyFromUtf8(text.toString());
     }
 
-    /** Formats a lease ID as signed, zero-padded hexadecimal. */
-    static String leaseId(long id) {
-        return "%016x".formatted(BigInteger.valueOf(id));
-    }
-
     /** Formats a member or cluster ID as unsigned hexadecimal without padding. */
     static String hexId(long id) {
         return Long.toHexString(id);
-    }
-
-    /** Formats an unsigned byte count in SI units like etcdctl, with one decimal below 10: 999 B, 1.0 kB, 25 kB. */
-    static String size(long bytes) {
-        double value = bytes >= 0 ? bytes : (bytes >>> 1) * 2.0;
-        if (value < 10) {
-            return bytes + " B";
-        }
-        int unit = 0;
-        while (value >= UNIT_FACTOR && unit < SIZE_UNITS.length - 1) {
-            value /= UNIT_FACTOR;
-            unit++;
-        }
-        double tenths = Math.floor(value * 10 + 0.5);
-        if (tenths < 100) {
-            return (long) tenths / 10 + "." + (long) tenths % 10 + " " + SIZE_UNITS[unit];
-        }
-        return Math.round(Math.rint(tenths / 10)) + " " + SIZE_UNITS[unit];
     }
 
     static ByteString utf8(String text) {

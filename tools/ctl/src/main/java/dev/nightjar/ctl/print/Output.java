@@ -23,7 +23,7 @@ public final class Output {
         this.err = err;
     }
 
-    void line(String text) {
+    public void line(String text) {
         bytes(text.getBytes(StandardCharsets.UTF_8));
         out.write('\n');
     }

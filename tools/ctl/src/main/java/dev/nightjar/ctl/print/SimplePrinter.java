@@ -32,6 +32,8 @@ import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.api.v1.AddReplicaResponse;
 import dev.nightjar.api.v1.MemberInfo;
 import dev.nightjar.api.v1.SubscribeResponse;
+import dev.nightjar.cli.text.Numbers;
+import dev.nightjar.cli.text.Quoted;
 import dev.nightjar.ctl.client.KeyRange;
 import java.util.List;
 import java.util.Set;
@@ -205,17 +207,17 @@ public final class SimplePrinter extends Printer {
 
     @Override
     public void leaseGrant(LeaseGrantResponse response) {
-        output.line("lease " + Formats.leaseId(response.getID()) + " granted with TTL(" + response.getTTL() + "s)");
+        output.line("lease " + Numbers.leaseId(response.getID()) + " granted with TTL(" + response.getTTL() + "s)");
     }
 
     @Override
     public void leaseRevoke(long lease, LeaseRevokeResponse response) {
-        output.line("lease " + Formats.leaseId(lease) + " revoked");
+        output.line("lease " + Numbers.leaseId(lease) + " revoked");
     }
 
     @Override
     public void leaseTimeToLive(LeaseTimeToLiveResponse response, boolean keys) {
-        String lease = "lease " + Formats.leaseId(response.getID());
+        String lease = "lease " + Numbers.leaseId(response.getID());
         if (response.getTTL() == -1 && response.getGrantedTTL() == 0) {
             output.line(lease + " already expired");
             return;
@@ -236,18 +238,18 @@ public final class SimplePrinter extends Printer {
     @Override
     public void leaseList(LeaseLeasesResponse response) {
         output.line("found " + response.getLeasesCount() + " leases");
-        response.getLeasesList().forEach(lease -> output.line(Formats.leaseId(lease.getID())));
+        response.getLeasesList().forEach(lease -> output.line(Numbers.leaseId(lease.getID())));
     }
 
     @Override
     public void leaseKeepAlive(LeaseKeepAliveResponse response) {
-        output.line("lease " + Formats.leaseId(response.getID()) + " keepalived with TTL(" + response.getTTL() + ")");
+        output.line("lease " + Numbers.leaseId(response.getID()) + " keepalived with TTL(" + response.getTTL() + ")");
         output.flush();
     }
 
     @Override
     public void leaseExpired(long lease) {
-        output.line("lease " + Formats.leaseId(lease) + " expired or revoked.");
+        output.line("lease " + Numbers.leaseId(lease) + " expired or revoked.");
     }
 
     @Override

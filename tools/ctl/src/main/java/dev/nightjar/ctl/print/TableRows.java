@@ -7,6 +7,7 @@ package dev.nightjar.ctl.print;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.api.etcdserverpb.MemberListResponse;
 import dev.nightjar.api.etcdserverpb.StatusResponse;
+import dev.nightjar.cli.text.Numbers;
 import dev.nightjar.common.GoDuration;
 import dev.nightjar.ctl.print.Printer.EndpointHashKv;
 import dev.nightjar.ctl.print.Printer.EndpointHealth;
@@ -112,10 +113,10 @@ final class TableRows {
                 Formats.hexId(status.getHeader().getMemberId()),
                 status.getVersion(),
                 status.getStorageVersion(),
-                Formats.size(status.getDbSize()),
-                Formats.size(status.getDbSizeInUse()),
+                Numbers.size(status.getDbSize()),
+                Numbers.size(status.getDbSizeInUse()),
                 notInUse(status),
-                Formats.size(status.getDbSizeQuota()),
+                Numbers.size(status.getDbSizeQuota()),
                 Boolean.toString(status.getHeader().getMemberId() == status.getLeader()),
                 Boolean.toString(status.getIsLearner()),
                 Long.toUnsignedString(status.getRaftTerm()),

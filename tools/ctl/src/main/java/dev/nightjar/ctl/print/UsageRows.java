@@ -9,6 +9,8 @@ import dev.nightjar.api.v1.KeyUsage;
 import dev.nightjar.api.v1.MemoryUsage;
 import dev.nightjar.api.v1.PrefixUsage;
 import dev.nightjar.api.v1.Usage;
+import dev.nightjar.cli.text.Numbers;
+import dev.nightjar.cli.text.Quoted;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -26,14 +28,14 @@ final class UsageRows {
     static String summary(DescribeUsageResponse response) {
         long quota = response.getDbSizeQuota();
         return "Member " + Formats.hexId(response.getMemberId()) + ": revision " + response.getRevision() + ", db size "
-                + Formats.size(response.getDbSize()) + ", in use " + Formats.size(response.getDbSizeInUse())
-                + ", quota " + (quota < 0 ? "none" : Formats.size(quota));
+                + Numbers.size(response.getDbSize()) + ", in use " + Numbers.size(response.getDbSizeInUse())
+                + ", quota " + (quota < 0 ? "none" : Numbers.size(quota));
     }
 
     static List<List<String>> prefixes(DescribeUsageResponse response) {
         List<List<String>> rows = new ArrayList<>();
         for (PrefixUsage prefix : response.getPrefixesList()) {
-            rows.add(row(WatcherRows.text(prefix.getPrefix()), prefix.getUsage()));
+            rows.add(row(Quoted.ifNeeded(prefix.getPrefix()), prefix.getUsage()));
         }
         if (!rows.isEmpty() && response.getOther().getRevisions() > 0) {
             rows.add(row("(other keys)", response.getOther()));
@@ -49,12 +51,12 @@ final class UsageRows {
     static String summary(MemoryUsage memory) {
         return "Memory: heap %s of %s, off-heap %s of %s; leases %s, key index %s"
                 .formatted(
-                        Formats.size(memory.getHeapBytes()),
-                        Formats.size(memory.getHeapLimitBytes()),
-                        Formats.size(memory.getOffHeapBytes()),
-                        Formats.size(memory.getOffHeapLimitBytes()),
-                        Formats.size(memory.getLeaseBytes()),
-                        Formats.size(memory.getIndexBytes()));
+                        Numbers.size(memory.getHeapBytes()),
+                        Numbers.size(memory.getHeapLimitBytes()),
+                        Numbers.size(memory.getOffHeapBytes()),
+                        Numbers.size(memory.getOffHeapLimitBytes()),
+                        Numbers.size(memory.getLeaseBytes()),
+                        Numbers.size(memory.getIndexBytes()));
     }
 
     static List<List<String>> clients(MemoryUsage memory) {
@@ -62,17 +64,17 @@ final class UsageRows {
                 .map(client -> List.of(
                         client.getHost().isEmpty()
                                 ? "(not authenticated)"
-                                : (client.getUser().isEmpty() ? "" : WatcherRows.text(client.getUserBytes()) + "@")
-                                        + WatcherRows.text(client.getHostBytes()),
-                        client.getConnections() + " (" + Formats.size(client.getConnectionBytes()) + ")",
-                        Formats.size(client.getStreamBytes()),
-                        Formats.size(client.getRequestBytes()),
-                        Formats.size(client.getResponseBytes())))
+                                : (client.getUser().isEmpty() ? "" : Quoted.ifNeeded(client.getUserBytes()) + "@")
+                                        + Quoted.ifNeeded(client.getHostBytes()),
+                        client.getConnections() + " (" + Numbers.size(client.getConnectionBytes()) + ")",
+                        Numbers.size(client.getStreamBytes()),
+                        Numbers.size(client.getRequestBytes()),
+                        Numbers.size(client.getResponseBytes())))
                 .toList();
     }
 
     private static String label(KeyUsage key) {
-        return WatcherRows.text(key.getKey())
+        return Quoted.ifNeeded(key.getKey())
                 + (key.getTruncated() ? " (truncated)" : "")
                 + (key.getUsage().getKeys() == 0 ? " (deleted)" : "");
     }
@@ -81,8 +83,8 @@ final class UsageRows {
         return List.of(
                 label,
                 Long.toString(usage.getKeys()),
-                Formats.size(usage.getLiveBytes()),
-                Formats.size(usage.getHistoryBytes()),
+                Numbers.size(usage.getLiveBytes()),
+                Numbers.size(usage.getHistoryBytes()),
                 Long.toString(usage.getRevisions()));
     }
 }

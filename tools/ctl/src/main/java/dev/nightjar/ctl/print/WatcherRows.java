@@ -4,12 +4,13 @@
  */
 package dev.nightjar.ctl.print;
 
-import com.google.protobuf.ByteString;
 import dev.nightjar.api.v1.KeyRange;
 import dev.nightjar.api.v1.ListWatchersResponse;
 import dev.nightjar.api.v1.StreamInfo;
 import dev.nightjar.api.v1.WatcherInfo;
 import dev.nightjar.api.v1.WatcherTotals;
+import dev.nightjar.cli.text.Numbers;
+import dev.nightjar.cli.text.Quoted;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -41,7 +42,7 @@ final class WatcherRows {
         WatcherTotals totals = response.getTotals();
         return endpoint + ": revision " + response.getRevision() + ", streams " + totals.getStreams() + ", watchers "
                 + totals.getWatchers() + ", unsynced " + totals.getUnsynced() + ", victims " + totals.getVictims()
-                + ", queued " + Formats.size(totals.getQueuedBytes());
+                + ", queued " + Numbers.size(totals.getQueuedBytes());
     }
 
     /** Returns a row for each watcher, followed by one for each of its further ranges. */
@@ -53,7 +54,8 @@ final class WatcherRows {
             rows.add(row(watcher, streams.getOrDefault(watcher.getStreamId(), StreamInfo.getDefaultInstance())));
             watcher.getRangesList().stream()
                     .skip(1)
-                    .forEach(range -> rows.add(continuation(text(range.getKey()), text(range.getRangeEnd()))));
+                    .forEach(range -> rows.add(
+                            continuation(Quoted.ifNeeded(range.getKey()), Quoted.ifNeeded(range.getRangeEnd()))));
             if (watcher.getTruncated()) {
                 rows.add(continuation("(truncated)", ""));
             }
@@ -67,13 +69,13 @@ final class WatcherRows {
                 Long.toString(watcher.getLag()),
                 watcher.getState().name().toLowerCase(Locale.ROOT),
                 Long.toString(watcher.getNextRevision()),
-                text(range.getKey()),
-                text(range.getRangeEnd()),
+                Quoted.ifNeeded(range.getKey()),
+                Quoted.ifNeeded(range.getRangeEnd()),
                 stream.getClient(),
-                text(stream.getUserBytes()),
+                Quoted.ifNeeded(stream.getUserBytes()),
                 Long.toString(watcher.getStreamId()),
                 stream.getSubscription() ? "subscription" : Long.toString(watcher.getWatchId()),
-                Formats.size(stream.getQueuedBytes()),
+                Numbers.size(stream.getQueuedBytes()),
                 Boolean.toString(stream.getWritable()));
     }
 
@@ -82,12 +84,5 @@ final class WatcherRows {
         cells.set(KEY_COLUMN, key);
         cells.set(KEY_COLUMN + 1, rangeEnd);
         return cells;
-    }
-
-    /** Quotes bytes that contain spaces or need escapes, so that other clients' keys cannot control the terminal. */
-    static String text(ByteString bytes) {
-        String plain = bytes.toStringUtf8();
-        String quoted = Quoted.of(bytes);
-        return quoted.equals('"' + plain + '"') && !plain.contains(" ") ? plain : quoted;
     }
 }

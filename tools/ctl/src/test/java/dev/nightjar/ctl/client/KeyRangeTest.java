@@ -7,6 +7,7 @@ package dev.nightjar.ctl.client;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.cli.text.RawText;
 import org.junit.jupiter.api.Test;
 
 class KeyRangeTest {

@@ -8,8 +8,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.cli.text.RawText;
 import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.RawText;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;

@@ -6,8 +6,8 @@ package dev.nightjar.ctl.command.auth;
 
 import com.google.protobuf.Message;
 import dev.nightjar.api.etcdserverpb.AuthGrpc.AuthBlockingStub;
+import dev.nightjar.cli.text.RawText;
 import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.RawText;
 import dev.nightjar.ctl.command.CommandGroup;
 import dev.nightjar.ctl.print.Printer;
 import java.util.function.Function;

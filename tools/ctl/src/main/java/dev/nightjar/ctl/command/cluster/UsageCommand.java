@@ -6,10 +6,10 @@ package dev.nightjar.ctl.command.cluster;
 
 import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.api.v1.DescribeUsageRequest;
+import dev.nightjar.cli.text.RawText;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.RawText;
 import dev.nightjar.ctl.client.RpcErrors;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;

@@ -6,7 +6,7 @@ package dev.nightjar.ctl.command.history;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.mvccpb.KeyValue;
-import dev.nightjar.ctl.print.Quoted;
+import dev.nightjar.cli.text.Quoted;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 

@@ -7,6 +7,9 @@ package dev.nightjar.ctl.command.history;
 import dev.nightjar.api.v1.LogEntry;
 import dev.nightjar.api.v1.SubscribeRequest;
 import dev.nightjar.cli.Moment;
+import dev.nightjar.cli.log.LogFilter;
+import dev.nightjar.cli.log.LogOptions;
+import dev.nightjar.cli.log.LogPrinter;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.ConnectionOptions;
 import dev.nightjar.ctl.client.CtlException;
@@ -17,14 +20,14 @@ import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
-import dev.nightjar.ctl.print.LogPrinter;
-import dev.nightjar.ctl.print.Times;
+import dev.nightjar.ctl.print.Output;
+import dev.nightjar.ctl.print.OutputFormat;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -39,29 +42,8 @@ public final class LogCommand extends CtlCommand {
     @Parameters(paramLabel = "[PREFIX]", arity = "0..*")
     private List<String> arguments = List.of();
 
-    @Option(names = "--since", paramLabel = "REV|TIME", description = "List the changes from this revision or time on.")
-    private Moment since = Moment.UNSET;
-
-    @Option(
-            names = "--until",
-            paramLabel = "REV|TIME",
-            description = "List the changes up to this revision, or before this time.")
-    private Moment until = Moment.UNSET;
-
-    @Option(
-            names = "--author",
-            paramLabel = "NAME",
-            description = "List only the changes of this user, certificate name, IP address or expired lease.")
-    private @Nullable String author;
-
-    @Option(names = "--kind", paramLabel = "put|delete", description = "List only changes of this kind.")
-    private @Nullable String kind;
-
-    @Option(names = "--limit", paramLabel = "COUNT", description = "List only the newest COUNT matching revisions.")
-    private long limit;
-
-    @Option(names = "--diff", description = "List each key, with the difference between its values.")
-    private boolean diff;
+    @Mixin
+    private LogOptions selection = new LogOptions();
 
     @Option(
             names = {"-f", "--follow"},
@@ -78,15 +60,15 @@ public final class LogCommand extends CtlCommand {
                 .build();
         validate();
         Console console = context.console();
-        LogFilter filter = new LogFilter(author, kind, console);
-        LogPrinter printer = new LogPrinter(context.output(), context.format());
+        LogFilter filter = selection.filter(console::notice);
+        LogPrinter printer = printer(context);
         ConnectionOptions options = context.connectionOptions();
         LogReader.Start start;
         try (Connection connection = Connection.open(options)) {
             start = list(new LogReader(connection, range, filter, console), printer);
         }
         if (follow) {
-            if (since.revision() > start.revision() + 1) {
+            if (selection.since().revision() > start.revision() + 1) {
                 throw CtlException.badArguments("--since is a future revision; the current one is " + start.revision());
             }
             SubscribeRequest.Builder request = SubscribeRequest.newBuilder()
@@ -94,8 +76,8 @@ public final class LogCommand extends CtlCommand {
                     .setChangesAfter(start.revision())
                     .setTimes(true)
                     .setAuthors(start.authors())
-                    .setKeysOnly(!diff)
-                    .setPrevKv(diff);
+                    .setKeysOnly(!selection.diff())
+                    .setPrevKv(selection.diff());
             try (JavaClient client = new JavaClient(options, _ -> {})) {
                 new LogFollower(request, filter, printer, console).run(client.rpc());
             }
@@ -103,30 +85,30 @@ public final class LogCommand extends CtlCommand {
     }
 
     private void validate() {
-        if (limit < 0 || since.revision() < 0 || until.revision() < 0) {
-            throw CtlException.badArguments("--limit, --since and --until must not be negative");
-        }
-        if (until.revision() != 0 && since.revision() > until.revision()) {
-            throw CtlException.badArguments("--since is after --until");
-        }
-        if (follow && !until.equals(Moment.UNSET)) {
+        selection.validate(CtlException::badArguments);
+        if (follow && !selection.until().equals(Moment.UNSET)) {
             throw CtlException.badArguments("--follow and --until cannot be set at the same time");
-        }
-        if (since.time() != null && until.time() != null && !since.time().isBefore(until.time())) {
-            throw CtlException.badArguments("--since (%s) is not before --until (%s)"
-                    .formatted(
-                            Times.local(since.time().toEpochMilli()),
-                            Times.local(until.time().toEpochMilli())));
         }
     }
 
+    private static LogPrinter printer(CommandContext context) {
+        OutputFormat format = context.format();
+        if (format == OutputFormat.FIELDS || format == OutputFormat.PROTOBUF) {
+            throw new CtlException(ExitCode.UNSUPPORTED, "log supports only the simple, table and json output formats");
+        }
+        Output output = context.output();
+        return new LogPrinter(output::line, output::flush, format == OutputFormat.JSON);
+    }
+
     private LogReader.Start list(LogReader reader, LogPrinter printer) {
-        boolean onlyNew = follow && limit == 0 && since.equals(Moment.UNSET);
-        reader.select(onlyNew ? new Moment(Long.MAX_VALUE, null) : since, until);
-        long revisions = limit == 0 ? Long.MAX_VALUE : limit;
+        long revisions = selection.limit();
+        boolean onlyNew =
+                follow && revisions == Long.MAX_VALUE && selection.since().equals(Moment.UNSET);
+        reader.select(onlyNew ? new Moment(Long.MAX_VALUE, null) : selection.since(), selection.until());
         Consumer<List<LogEntry>> print = page -> {
-            page.forEach(printer::fit);
-            page.forEach(entry -> printer.add(entry, diff ? reader.values(entry) : null));
+            page.forEach(entry -> printer.fit(LogReader.toChange(entry)));
+            page.forEach(
+                    entry -> printer.add(LogReader.toChange(entry), selection.diff() ? reader.values(entry) : null));
             printer.flush();
         };
         LogReader.Start start;

@@ -7,15 +7,16 @@ package dev.nightjar.ctl.command.history;
 import com.google.protobuf.ByteString;
 import dev.nightjar.UnavailableException;
 import dev.nightjar.api.v1.Event;
-import dev.nightjar.api.v1.LogEntry;
 import dev.nightjar.api.v1.Reset;
 import dev.nightjar.api.v1.SubscribeRequest;
 import dev.nightjar.api.v1.SubscribeResponse;
 import dev.nightjar.api.v1.SubscriptionGrpc;
+import dev.nightjar.cli.log.KeyChange;
+import dev.nightjar.cli.log.LogFilter;
+import dev.nightjar.cli.log.LogPrinter;
+import dev.nightjar.cli.log.ValueDiff;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.command.Console;
-import dev.nightjar.ctl.print.LogPrinter;
-import dev.nightjar.ctl.print.ValueDiff;
 import dev.nightjar.rpc.Call;
 import dev.nightjar.rpc.Errors;
 import dev.nightjar.rpc.Request;
@@ -133,15 +134,15 @@ final class LogFollower {
     }
 
     private void print(Event event) {
-        LogEntry.Builder builder = LogEntry.newBuilder()
-                .setRevision(event.getKv().getModRevision())
-                .setTimeMs(event.getTimeMs())
-                .setTypeValue(event.getTypeValue())
-                .setKey(event.getKv().getKey())
-                .setVersion(event.getKv().getVersion());
-        LogEntry entry = (event.hasAuthor() ? builder.setAuthor(event.getAuthor()) : builder).build();
+        var entry = new KeyChange(
+                event.getKv().getModRevision(),
+                event.getTimeMs(),
+                new KeyChange.Author(
+                        event.getAuthor().getKindValue(), event.getAuthor().getName()),
+                event.getKv().getKey(),
+                event.getType() == Event.Type.DELETE ? 0 : event.getKv().getVersion());
         if (filter.accept(entry)) {
-            ByteString before = event.hasPrevKv() || entry.getVersion() == 1
+            ByteString before = event.hasPrevKv() || entry.version() == 1
                     ? event.getPrevKv().getValue()
                     : null;
             printer.add(

@@ -12,10 +12,14 @@ import dev.nightjar.api.v1.LogEntry;
 import dev.nightjar.api.v1.LogRequest;
 import dev.nightjar.api.v1.LogResponse;
 import dev.nightjar.cli.Moment;
+import dev.nightjar.cli.log.KeyChange;
+import dev.nightjar.cli.log.LogFilter;
+import dev.nightjar.cli.log.ValueDiff;
 import dev.nightjar.ctl.client.Connection;
+import dev.nightjar.ctl.client.CtlException;
+import dev.nightjar.ctl.client.ExitCode;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.Moments;
-import dev.nightjar.ctl.print.ValueDiff;
 import dev.nightjar.rpc.Errors;
 import io.grpc.StatusRuntimeException;
 import java.util.ArrayList;
@@ -73,14 +77,14 @@ final class LogReader {
         while (true) {
             if (authors && page.getAuthorsHidden()) { // the permission may be revoked between pages
                 authors = false;
-                filter.onAuthorsHidden();
+                onAuthorsHidden();
             }
             compactRevision = page.getCompactRevision();
             boolean more = page.getMore();
             List<LogEntry> selected = new ArrayList<>();
             for (LogEntry entry : page.getEntriesList()) {
                 boolean complete = remaining == 0 && entry.getRevision() != lastSelected;
-                boolean accepted = !complete && filter.accept(entry) && entry.getTimeMs() < untilMillis;
+                boolean accepted = !complete && filter.accept(toChange(entry)) && entry.getTimeMs() < untilMillis;
                 if (complete || entry.getTimeMs() < sinceMillis) {
                     more = false;
                     break;
@@ -100,6 +104,20 @@ final class LogReader {
         }
         periodStart = remaining == 0 ? lastSelected : request.getMinRevision();
         return new Start(revision, authors);
+    }
+
+    private void onAuthorsHidden() {
+        String reason = "authors are hidden without write permission for the whole prefix";
+        if (filter.needsAuthors()) {
+            throw new CtlException(ExitCode.ERROR, "cannot use --author: " + reason);
+        }
+        console.notice("Note: " + reason + ".");
+    }
+
+    static KeyChange toChange(LogEntry entry) {
+        var author = new KeyChange.Author(
+                entry.getAuthor().getKindValue(), entry.getAuthor().getName());
+        return new KeyChange(entry.getRevision(), entry.getTimeMs(), author, entry.getKey(), entry.getVersion());
     }
 
     /** Prints a note if the period that was read reaches into compacted history. */

@@ -5,10 +5,10 @@
 package dev.nightjar.ctl.command.history;
 
 import dev.nightjar.cli.Moment;
+import dev.nightjar.cli.text.RawText;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.RawText;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;

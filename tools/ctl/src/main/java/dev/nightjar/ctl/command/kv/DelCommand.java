@@ -5,6 +5,7 @@
 package dev.nightjar.ctl.command.kv;
 
 import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
+import dev.nightjar.cli.text.Quoted;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.KeyRange;
 import dev.nightjar.ctl.command.Arguments;
@@ -12,7 +13,6 @@ import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
 import dev.nightjar.ctl.print.Printer;
-import dev.nightjar.ctl.print.Quoted;
 import java.time.Duration;
 import java.util.List;
 import picocli.CommandLine.Command;

@@ -6,10 +6,10 @@ package dev.nightjar.ctl.command.kv;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.PutRequest;
+import dev.nightjar.cli.text.RawText;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.RawText;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CtlCommand;

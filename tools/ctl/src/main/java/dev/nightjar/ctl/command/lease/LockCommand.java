@@ -6,10 +6,10 @@ package dev.nightjar.ctl.command.lease;
 
 import dev.nightjar.Bytes;
 import dev.nightjar.api.etcdserverpb.RangeResponse;
+import dev.nightjar.cli.text.RawText;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
 import dev.nightjar.ctl.client.JavaClient;
-import dev.nightjar.ctl.client.RawText;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;

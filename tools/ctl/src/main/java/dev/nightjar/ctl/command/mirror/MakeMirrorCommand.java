@@ -4,11 +4,11 @@
  */
 package dev.nightjar.ctl.command.mirror;
 
+import dev.nightjar.cli.text.RawText;
 import dev.nightjar.ctl.client.ConnectionOptions;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.Endpoint;
 import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.RawText;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;

@@ -2,12 +2,14 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.ctl.print;
+package dev.nightjar.cli.log;
 
 import com.github.difflib.DiffUtils;
 import com.github.difflib.UnifiedDiffUtils;
 import com.github.difflib.algorithm.DiffAlgorithmListener;
 import com.google.protobuf.ByteString;
+import dev.nightjar.cli.text.Numbers;
+import dev.nightjar.cli.text.Quoted;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CancellationException;
@@ -43,7 +45,7 @@ public record ValueDiff(
     }
 
     private List<String> compare(ByteString from, ByteString to) {
-        String sizes = (before == null ? "" : Formats.size(from.size()) + " -> ") + Formats.size(to.size());
+        String sizes = (before == null ? "" : Numbers.size(from.size()) + " -> ") + Numbers.size(to.size());
         if (isBinary(from) || isBinary(to)) {
             return List.of("(binary, " + sizes + ")");
         }

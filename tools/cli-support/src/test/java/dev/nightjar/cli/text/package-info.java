@@ -2,6 +2,6 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** Unit tests for edge cases that the scripts do not cover. */
+/** Tests of the text formats. */
 @org.jspecify.annotations.NullMarked
-package dev.nightjar.ctl.print;
+package dev.nightjar.cli.text;

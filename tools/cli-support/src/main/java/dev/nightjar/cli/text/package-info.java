@@ -2,6 +2,6 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** Tests of the history commands that need no server. */
+/** Keys, values and numbers as text, in the notation of etcdctl. */
 @org.jspecify.annotations.NullMarked
-package dev.nightjar.ctl.command.history;
+package dev.nightjar.cli.text;

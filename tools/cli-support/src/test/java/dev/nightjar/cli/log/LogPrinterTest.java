@@ -2,20 +2,15 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.ctl.print;
+package dev.nightjar.cli.log;
 
 import static com.google.protobuf.ByteString.copyFromUtf8;
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonParser;
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.v1.Author;
-import dev.nightjar.api.v1.Event;
-import dev.nightjar.api.v1.LogEntry;
-import java.io.ByteArrayOutputStream;
-import java.io.PrintStream;
+import dev.nightjar.cli.log.KeyChange.Author;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -23,37 +18,34 @@ import org.junit.jupiter.api.Test;
 class LogPrinterTest {
     private static final String HOSTILE = "a\n\033[2J\u009b\u202e";
 
-    private final ByteArrayOutputStream out = new ByteArrayOutputStream();
+    private final StringBuilder out = new StringBuilder();
 
     @Test
     void revision_has_one_row_that_counts_its_keys() {
-        LogPrinter printer = printer(OutputFormat.SIMPLE);
-        LogEntry expired = entry(9, "/a/é1", Author.Kind.LEASE, "fffffffffffffff6").toBuilder()
-                .setType(Event.Type.DELETE)
-                .build();
-        printer.add(expired, null);
-        printer.add(entry(9, "/a/è2", Author.Kind.LEASE, "fffffffffffffff6"), null);
-        printer.add(
-                LogEntry.newBuilder().setRevision(8).setKey(copyFromUtf8("old")).build(), null);
+        LogPrinter printer = printer(false);
+        Author lease = new Author(Author.LEASE, "fffffffffffffff6");
+        printer.add(new KeyChange(3158712345600L, 0, lease, copyFromUtf8("/a/é1"), 0), null);
+        printer.add(new KeyChange(3158712345600L, 0, lease, copyFromUtf8("/a/è2"), 1), null);
+        printer.add(new KeyChange(8, 0, new Author(Author.UNKNOWN, ""), copyFromUtf8("old"), 1), null);
         printer.endRow();
 
-        assertThat(out.toString(UTF_8)).isEqualTo("""
-                REVISION  TIME                 AUTHOR                  CHANGE
-                       9  -                    lease -00000000000000a  put 1 key and deleted 1 key under /a/
-                       8  -                    -                       put old
+        assertThat(out.toString()).isEqualTo("""
+                     REVISION  TIME  AUTHOR                  CHANGE
+                3158712345600  -     lease -00000000000000a  put 1 key and deleted 1 key under /a/
+                            8  -     -                       put old
                 """);
     }
 
     @Test
     void keys_values_and_authors_are_escaped() {
-        for (OutputFormat format : List.of(OutputFormat.SIMPLE, OutputFormat.JSON)) {
-            printer(format)
+        for (boolean json : List.of(false, true)) {
+            printer(json)
                     .add(
-                            entry(2, HOSTILE, Author.Kind.USER, HOSTILE),
+                            new KeyChange(2, 0, new Author(1, HOSTILE), copyFromUtf8(HOSTILE), 1),
                             new ValueDiff(ByteString.EMPTY, copyFromUtf8(HOSTILE)));
         }
 
-        List<String> lines = out.toString(UTF_8).lines().toList();
+        List<String> lines = out.toString().lines().toList();
         assertThat(lines).hasSize(5).allMatch(line -> line.matches("[ -~]+"));
         assertThat(lines.subList(2, 4)).allMatch(line -> line.startsWith("          +"));
         assertThat(JsonParser.parseString(lines.getLast())
@@ -95,16 +87,7 @@ class LogPrinterTest {
         return new ValueDiff(copyFromUtf8(before), copyFromUtf8(after)).lines();
     }
 
-    private LogPrinter printer(OutputFormat format) {
-        PrintStream stream = new PrintStream(out, true, UTF_8);
-        return new LogPrinter(new Output(stream, stream), format);
-    }
-
-    private static LogEntry entry(long revision, String key, Author.Kind kind, String name) {
-        return LogEntry.newBuilder()
-                .setRevision(revision)
-                .setKey(copyFromUtf8(key))
-                .setAuthor(Author.newBuilder().setKind(kind).setName(name))
-                .build();
+    private LogPrinter printer(boolean json) {
+        return new LogPrinter(line -> out.append(line).append('\n'), () -> {}, json);
     }
 }

@@ -2,10 +2,9 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.ctl.print;
+package dev.nightjar.cli.text;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.ctl.client.RawText;
 import java.nio.charset.StandardCharsets;
 
 /** Quotes strings and bytes like Go's {@code strconv.Quote}. Unprintable characters and invalid UTF-8 are escaped. */
@@ -34,6 +33,13 @@ public final class Quoted {
             }
         }
         return quoted.append('"').toString();
+    }
+
+    /** Quotes bytes that contain spaces or need escapes, so that other clients' keys cannot control the terminal. */
+    public static String ifNeeded(ByteString bytes) {
+        String plain = bytes.toStringUtf8();
+        String quoted = of(bytes);
+        return quoted.equals('"' + plain + '"') && !plain.contains(" ") ? plain : quoted;
     }
 
     private static void append(StringBuilder quoted, int character) {
