@@ -29,6 +29,7 @@ final class Downloads implements AutoCloseable {
             Thread.ofPlatform().name("nightjar-backup-download-", 0).daemon().factory());
     private final Queue<Entry> remaining;
     private final Queue<Download> started = new ArrayDeque<>();
+    private final boolean lastPartFirst;
     private int nextPart;
     private long bytesAhead;
 
@@ -48,6 +49,11 @@ final class Downloads implements AutoCloseable {
 
     /** @param entries finished uploads */
     Downloads(Archive archive, List<Entry> entries) {
+        this(archive, entries, false);
+    }
+
+    Downloads(Archive archive, List<Entry> entries, boolean lastPartFirst) {
+        this.lastPartFirst = lastPartFirst;
         this.archive = archive;
         this.remaining = new ArrayDeque<>(entries);
     }
@@ -67,11 +73,11 @@ final class Downloads implements AutoCloseable {
     private void start() {
         while (!remaining.isEmpty() && started.size() < MAX_DOWNLOADS && bytesAhead < MAX_BYTES_AHEAD) {
             Entry entry = remaining.element();
-            Upload.Part part = entry.part(nextPart++);
+            Upload.Part part = entry.part(lastPartFirst ? entry.parts() - 1 - nextPart : nextPart);
             long bytes = entry.bytes() / entry.parts();
             started.add(new Download(executor.submit(() -> archive.read(part)), bytes));
             bytesAhead += bytes;
-            if (part.isLast()) {
+            if (++nextPart == entry.parts()) {
                 remaining.remove();
                 nextPart = 0;
             }

@@ -65,8 +65,9 @@ public final class Restore {
      * @param millis the time of the last restored change, or 0 if it is unknown
      */
     public record Result<T>(T written, long revision, long millis) {
+        /** Returns the revision, and the first time that includes it. */
         public String describe() {
-            return "revision " + revision + (millis == 0 ? "" : " (" + Upload.formatTime(millis) + ")");
+            return "revision " + revision + (millis == 0 ? "" : " (" + Upload.formatTime(millis + 1) + ")");
         }
     }
 

@@ -25,7 +25,7 @@ public record RestoreTarget(long revision, long millis) {
     }
 
     /** Returns whether an upload holds only changes from before this point. */
-    boolean isAfter(Upload upload) {
+    public boolean isAfter(Upload upload) {
         return revision == 0 ? upload.millis() < millis : upload.revision() < revision;
     }
 

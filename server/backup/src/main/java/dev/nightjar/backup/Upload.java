@@ -85,12 +85,14 @@ public record Upload(
         }
     }
 
-    /**
-     * Returns the revision and the local time at its end, for messages. A base may hold a change of its last
-     * millisecond, so the first time that it restores is the next one.
-     */
+    /** Returns the revision and the time at its end, for messages. */
     public String describe() {
-        return "revision " + revision + " (" + formatTime(isBase ? millis + 1 : millis) + ")";
+        return "revision " + revision + " (" + endTime() + ")";
+    }
+
+    /** Returns the first time that includes all its changes. A {@link RestoreTarget} excludes its own millisecond. */
+    public String endTime() {
+        return formatTime(millis + 1);
     }
 
     static String formatTime(long millis) {

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.launcher;
 
+import com.google.gson.JsonArray;
 import dev.nightjar.backup.Archive;
 import dev.nightjar.backup.Branch;
 import dev.nightjar.backup.Catalog;
@@ -30,7 +31,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -39,13 +39,15 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** {@code nightjar backup}: reads the archive of a continuous backup, without a server. */
-@Command(name = "backup", description = "Lists, verifies and restores the continuous backup of --backup-url.")
+@Command(name = "backup", description = "Lists, searches, verifies and restores the continuous backup of --backup-url.")
 final class BackupCommand extends Subcommand {
     static CommandLine parser(PrintStream out, PrintStream err) {
         return new CommandLine(new BackupCommand())
                 .addSubcommand(new ListCommand(out, err))
+                .addSubcommand(new BackupLogCommand(out, err))
                 .addSubcommand(new VerifyCommand(out, err))
-                .addSubcommand(new RestorePointCommand(out, err));
+                .addSubcommand(new RestorePointCommand(out, err))
+                .registerConverter(Moment.class, Moment::parse);
     }
 
     @Override
@@ -53,13 +55,13 @@ final class BackupCommand extends Subcommand {
         return runAsGroup();
     }
 
-    private abstract static class ArchiveCommand extends Subcommand implements Restore.Listener {
+    abstract static class ArchiveCommand extends Subcommand implements Restore.Listener {
         final PrintStream out;
         final PrintStream err;
         private @Nullable ProgressBar progress;
         private volatile @Nullable Path scratch;
 
-        @Parameters(paramLabel = "URL", description = "The archive: file:///path or s3://bucket/prefix.")
+        @Parameters(index = "0", paramLabel = "URL", description = "The archive: file:///path or s3://bucket/prefix.")
         private String url = "";
 
         @Option(names = "--backup-key-file", paramLabel = "FILE", description = "The key of an encrypted backup.")
@@ -144,31 +146,26 @@ final class BackupCommand extends Subcommand {
 
     @Command(name = "list", description = "Prints the histories of an archive, and the periods that can be restored.")
     private static final class ListCommand extends ArchiveCommand {
+        @Option(
+                names = {"-w", "--write-out"},
+                paramLabel = "FORMAT",
+                description = "Output format: simple or json. Default: simple.")
+        private StoreCommand.Format format = StoreCommand.Format.SIMPLE;
+
         ListCommand(PrintStream out, PrintStream err) {
             super(out, err);
         }
 
         @Override
         void run(Archive archive, Catalog catalog) throws IOException {
-            for (Branch branch : catalog.nonEmptyBranches()) {
-                long bases = branch.entries().stream()
-                        .filter(entry -> entry.upload().isBase())
-                        .count();
-                long bytes = branch.entries().stream()
-                        .mapToLong(Catalog.Entry::bytes)
-                        .sum();
-                out.println("history " + branch.name() + ": " + count(bases, "base") + ", "
-                        + count(branch.entries().size() - bases, "delta") + ", " + SnapshotCommand.formatSize(bytes));
-                long end = -1;
-                for (Branch.Chain period : branch.periods()) {
-                    out.println("  from " + period.base().upload().describe() + " to "
-                            + period.end().describe() + describeKeys(period.keyIds()));
-                    end = Math.max(end, period.end().to());
-                }
-                if (end < branch.newest().to()) {
-                    out.println("  not restorable up to " + branch.newest().describe()
-                            + ": files are missing, or a base is still being uploaded");
-                }
+            List<HistorySummary> histories =
+                    catalog.nonEmptyBranches().stream().map(HistorySummary::new).toList();
+            if (format == StoreCommand.Format.JSON) {
+                JsonArray json = new JsonArray();
+                histories.forEach(history -> json.add(history.toJson()));
+                out.println(json);
+            } else {
+                histories.forEach(history -> history.print(out));
             }
             if (catalog.foreignFiles() > 0) {
                 err.println("Ignored " + count(catalog.foreignFiles(), "other file") + ".");
@@ -176,15 +173,7 @@ final class BackupCommand extends Subcommand {
         }
     }
 
-    private static String describeKeys(List<Integer> ids) {
-        return ids.equals(List.of(0))
-                ? ""
-                : ids.stream()
-                        .map(id -> id == 0 ? Archive.NO_KEY : "%08x".formatted(id))
-                        .collect(Collectors.joining(", then ", ", key ", ""));
-    }
-
-    private static String count(long number, String noun) {
+    static String count(long number, String noun) {
         return number + " " + noun + (number == 1 ? "" : "s");
     }
 
@@ -261,7 +250,8 @@ final class BackupCommand extends Subcommand {
         @Option(
                 names = "--at",
                 paramLabel = "WHEN",
-                description = "The point to restore: " + Moment.FORMS + ". Default: the latest.")
+                description = "The point to restore: " + Moment.FORMS
+                        + ". A revision is included; changes at or after a time are not. Default: the latest.")
         private @Nullable String at;
 
         @Option(names = "--history", paramLabel = "NAME", description = "The history to restore, if there are several.")
@@ -317,7 +307,7 @@ final class BackupCommand extends Subcommand {
             Path path = snapshot == null ? member.dataDir() : snapshot;
             if (target.revision() == 0
                     && at != null
-                    && target.millis() > branch.newest().millis()) {
+                    && target.millis() > branch.newest().millis() + 1) {
                 onWarning("the backup has no change after " + branch.newest().describe());
             }
             if (snapshot == null) {

@@ -25,7 +25,7 @@ import picocli.CommandLine.ScopeType;
 @Command(name = "store", description = "Inspects the files of a stopped server without modifying them.")
 final class StoreCommand extends Subcommand {
 
-    private enum Format {
+    enum Format {
         SIMPLE,
         JSON;
 

@@ -4,13 +4,13 @@
  */
 package dev.nightjar.launcher;
 
-import dev.nightjar.api.etcdserverpb.StatusRequest;
-import dev.nightjar.api.etcdserverpb.StatusResponse;
 import static com.google.protobuf.ByteString.copyFromUtf8;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParser;
 import com.google.protobuf.MessageLite;
 import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
 import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
@@ -18,6 +18,8 @@ import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.PutResponse;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RangeResponse;
+import dev.nightjar.api.etcdserverpb.StatusRequest;
+import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.StartupException;
 import dev.nightjar.server.config.ConfigException;
@@ -220,6 +222,62 @@ class BackupCommandTest {
     }
 
     @Test
+    void list_prints_json_whose_times_restore_their_revisions() {
+        JsonObject history = JsonParser.parseString(succeeded(backup("list", "-w", "json")))
+                .getAsJsonArray()
+                .get(0)
+                .getAsJsonObject();
+        JsonObject period = history.getAsJsonArray("periods").get(0).getAsJsonObject();
+
+        assertThat(history.get("latestRestorable").getAsBoolean()).isTrue();
+        assertThat(history.get("latest")).isEqualTo(period.get("to"));
+        for (String end : List.of("from", "to")) {
+            JsonObject point = period.getAsJsonObject(end);
+            assertThat(succeeded(backup(
+                            "restore",
+                            "--at=" + point.get("time").getAsString(),
+                            "--data-dir=" + directory.resolve(end))))
+                    .contains(" at revision " + point.get("revision") + " ");
+            assertThat(errors()).isEmpty();
+        }
+    }
+
+    @Test
+    void log_is_filtered_and_its_times_restore_the_state_before_a_change() {
+        assertThat(succeeded(backup("log", "b", "--author=local", "-w", "json"))
+                        .strip()
+                        .replaceAll("\\d{13}", "0"))
+                .isEqualTo("{'revision':3,'time_ms':0,'author':{'kind':3,'name':'local'},'key':'Yg==','version':1}"
+                        .replace('\'', '"'));
+        assertThat(succeeded(backup("log", "--kind=delete"))).isEmpty();
+        assertThat(errors()).startsWith("Note: the backup ends at revision 4 ");
+        assertThat(backup("log", "--since=3", "--until=2")).isEqualTo(2);
+
+        String[] row = succeeded(backup("log", "--limit=1"))
+                .lines()
+                .toList()
+                .getLast()
+                .strip()
+                .split(" +", -1);
+        assertThat(row).startsWith("4").endsWith("local", "put", "c");
+        assertThat(succeeded(backup("restore", "--at=" + row[1], "--data-dir=" + data)))
+                .contains(" at revision 3 ");
+    }
+
+    @Test
+    void log_ends_when_its_output_is_closed() throws IOException {
+        Files.writeString(filesAt(archive, 2).getFirst(), "not reached");
+        PrintStream closed = new PrintStream(out, true, UTF_8);
+        closed.close();
+
+        int code = new RootCommand(closed, new PrintStream(err, true, UTF_8), Map.of())
+                .run(List.of("backup", "log", archive.toUri().toString(), "--until=4", "--backup-key-file=" + keyFile));
+
+        assertThat(code).isEqualTo(1);
+        assertThat(errors()).isEqualToIgnoringNewLines("Error: cannot write to standard output");
+    }
+
+    @Test
     void verify_compares_the_hash_and_leaves_no_files() throws IOException {
         List<Path> before = files(directory);
 
@@ -233,7 +291,7 @@ class BackupCommandTest {
         assertThat(succeeded(backup("restore", "--data-dir=" + data)))
                 .startsWith("restored 3 keys at revision 4 (")
                 .contains(" into " + data + "; the revision is raised to ");
-long raised = printedRevision();
+        long raised = printedRevision();
 
         try (NightjarServer server = start(data, Map.of())) {
             assertServes(server, raised, "a", "b", "c");
@@ -293,7 +351,7 @@ long raised = printedRevision();
     void snapshot_can_be_restored_and_is_not_overwritten() throws Exception {
         Path snapshot = directory.resolve("snapshot.db");
         succeeded(backup("restore", "--snapshot=" + snapshot, "--at=3"));
-long raised = printedRevision();
+        long raised = printedRevision();
         assertThat(backup("restore", "--snapshot=" + snapshot)).isEqualTo(1);
         assertThat(directory.toFile().list()).containsExactlyInAnyOrder("archive", "snapshot.db");
 
@@ -414,16 +472,16 @@ long raised = printedRevision();
                 .hasMessageContaining("truncated");
         Files.write(delta, intact);
 
-long raised;
-StatusResponse restarted;
+        long raised;
+        StatusResponse restarted;
         try (NightjarServer server = start(data, backupFlags(archive, "always"))) {
-raised = server.compactedRevision();
+            raised = server.compactedRevision();
             assertServes(server, raised, "a", "b", "c");
             put(server, "d", 0);
         }
         try (NightjarServer server = start(data, backupFlags(archive, "always"))) {
             assertServes(server, raised + 1, "a", "b", "c", "d");
-restarted = status(server);
+            restarted = status(server);
         }
         try (NightjarServer server = start(directory.resolve("next"), backupFlags(archive, "if-exists"))) {
             assertServes(server, assertIsAhead(server, restarted), "a", "b", "c", "d");

@@ -1,0 +1,74 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.backup;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.backup.ArchiveLog.Change;
+import dev.nightjar.core.backup.BackupRecord;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the values that some changes have replaced, in a scan that passes these changes. It leaves out the oldest
+ * changes if the values exceed a size, or the scan ends before them. Not thread-safe.
+ */
+final class PreviousValues implements ReverseScan.Visitor {
+    private final List<Change> changes;
+
+    // These two refer to a change by its index.
+    private final Map<Integer, ByteString> values = new HashMap<>();
+    private final Map<ByteString, Integer> waiting = new HashMap<>();
+
+    private long freeBytes;
+    private int passed;
+    private int wanted;
+
+    /** @param changes newest first, and at least one */
+    PreviousValues(List<Change> changes, long maxBytes) {
+        this.changes = changes;
+        this.freeBytes = maxBytes;
+        this.wanted = changes.size();
+    }
+
+    @Override
+    public boolean visit(BackupRecord record, boolean isCompacted) throws IOException {
+        Change change = Change.of(record);
+        Integer later = waiting.remove(change.key());
+        if (later != null) {
+            values.put(later, change.value());
+            freeBytes -= change.value().size();
+        }
+        while (freeBytes < 0 && passed > 1) {
+            wanted = --passed;
+            waiting.remove(changes.get(passed).key(), passed);
+            ByteString dropped = values.remove(passed);
+            freeBytes += dropped == null ? 0 : dropped.size();
+        }
+        if (passed < wanted
+                && !isCompacted
+                && changes.get(passed).revision() == change.revision()
+                && changes.get(passed).sub() == change.sub()) {
+            if (change.version() != 1) {
+                waiting.put(change.key(), passed);
+            }
+            passed++;
+        }
+        return passed < wanted || !waiting.isEmpty();
+    }
+
+    /** Returns for how many of the changes the search is complete; at least one. */
+    int count() {
+        return Math.max(1, passed);
+    }
+
+    /** Returns an empty value for a new key, and null if the archive lacks the value. */
+    @Nullable
+    ByteString get(int index) {
+        return changes.get(index).version() == 1 ? ByteString.EMPTY : values.get(index);
+    }
+}

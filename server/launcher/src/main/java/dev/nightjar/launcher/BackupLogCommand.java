@@ -1,0 +1,136 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.launcher;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.v1.Author;
+import dev.nightjar.backup.Archive;
+import dev.nightjar.backup.ArchiveLog;
+import dev.nightjar.backup.Branch;
+import dev.nightjar.backup.Catalog;
+import dev.nightjar.backup.RestoreTarget;
+import dev.nightjar.cli.Moment;
+import dev.nightjar.cli.log.KeyChange;
+import dev.nightjar.cli.log.LogFilter;
+import dev.nightjar.cli.log.LogOptions;
+import dev.nightjar.cli.log.LogPrinter;
+import dev.nightjar.cli.log.ValueDiff;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.io.UncheckedIOException;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code nightjar backup log}: {@code ctl log} for an archive. */
+@Command(
+        name = "log",
+        description = {
+            "Lists who changed the keys with a prefix, and when, newest first.",
+            "A TIME is RFC 3339, a local date or time such as 14:05, or an age such as 10m or 2d.",
+            "With the time of a change, 'backup restore --at' restores the state before it."
+        })
+final class BackupLogCommand extends BackupCommand.ArchiveCommand {
+    private enum Format {
+        SIMPLE,
+        TABLE,
+        JSON;
+
+        @Override
+        public String toString() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+    }
+
+    @Parameters(index = "1", arity = "0..1", paramLabel = "[PREFIX]", description = "Default: all keys.")
+    private String prefix = "";
+
+    @Mixin
+    private LogOptions selection = new LogOptions();
+
+    @Option(names = "--history", paramLabel = "NAME", description = "The history to read, if there are several.")
+    private @Nullable String history;
+
+    @Option(
+            names = {"-w", "--write-out"},
+            paramLabel = "FORMAT",
+            description = "Output format: simple, table or json. Default: simple.")
+    private Format format = Format.SIMPLE;
+
+    BackupLogCommand(PrintStream out, PrintStream err) {
+        super(out, err);
+    }
+
+    @Override
+    void run(Archive archive, Catalog catalog) throws IOException {
+        selection.validate(this::usageError);
+        Branch branch = catalog.select(history);
+        ByteString start = ByteString.copyFromUtf8(prefix);
+        LogFilter filter = selection.filter(err::println);
+        var query = new ArchiveLog.Query(
+                target(selection.since(), RestoreTarget.ofRevision(1)),
+                target(selection.until(), RestoreTarget.LATEST),
+                change -> change.key().startsWith(start) && filter.accept(convert(change)),
+                selection.limit(),
+                selection.diff());
+        if (query.until().isAfter(branch.newest())) {
+            err.println("Note: the backup ends at " + branch.newest().describe() + ".");
+        }
+        try {
+            new ArchiveLog(archive, branch, new Rows()).list(query);
+        } catch (UncheckedIOException e) {
+            throw new IOException(e.getMessage(), e);
+        }
+    }
+
+    private static RestoreTarget target(Moment moment, RestoreTarget unset) {
+        if (moment.time() != null) {
+            return RestoreTarget.ofTime(moment.time());
+        }
+        return moment.revision() == 0 ? unset : RestoreTarget.ofRevision(moment.revision());
+    }
+
+    private static KeyChange convert(ArchiveLog.Change change) {
+        Author author =
+                change.stamp().author().isKnown() ? change.stamp().author().toMessage() : Author.getDefaultInstance();
+        return new KeyChange(
+                change.revision(),
+                change.stamp().millis(),
+                new KeyChange.Author(author.getKindValue(), author.getName()),
+                change.key(),
+                change.version());
+    }
+
+    private void flush() {
+        if (out.checkError()) {
+            throw new UncheckedIOException("cannot write to standard output", new IOException());
+        }
+    }
+
+    private final class Rows implements ArchiveLog.Listener {
+        private final LogPrinter printer =
+                new LogPrinter(out::println, BackupLogCommand.this::flush, format == Format.JSON);
+
+        @Override
+        public void onChange(ArchiveLog.Change change, @Nullable ByteString previous) {
+            printer.add(convert(change), selection.diff() ? new ValueDiff(previous, change.value()) : null);
+            printer.flush();
+        }
+
+        @Override
+        public void onRevisionEnd() {
+            printer.endRow();
+            printer.flush();
+        }
+
+        @Override
+        public void onWarning(String message) {
+            err.println("Warning: " + message);
+        }
+    }
+}
