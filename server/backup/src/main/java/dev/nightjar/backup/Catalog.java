@@ -4,6 +4,7 @@
  */
 package dev.nightjar.backup;
 
+import java.util.function.ToLongFunction;
 import dev.nightjar.backup.Upload.Part;
 import dev.nightjar.core.cluster.Timeline;
 import dev.nightjar.core.mvcc.RevisionClock;
@@ -194,12 +195,10 @@ public final class Catalog {
         return matching.getFirst();
     }
 
-    /** Returns what must be added to the {@link RevisionClock} to exceed all revisions and Raft indexes of the archive. */
-    public long clockOffset(long nowMillis) {
-        return entries.stream()
-                .map(Entry::upload)
-                .mapToLong(upload ->
-                        RevisionClock.offset(Math.max(upload.revision(), upload.to()), upload.millis(), nowMillis))
+    /** Returns what must be added to the {@link RevisionClock} to exceed a counter of all uploads. */
+    public long clockOffset(ToLongFunction<Upload> counter, long nowMillis) {
+        return entries.stream().map(Entry::upload)
+                .mapToLong(upload -> RevisionClock.offset(counter.applyAsLong(upload), upload.millis(), nowMillis))
                 .max()
                 .orElse(0);
     }

@@ -298,12 +298,7 @@ final class BackupCommand extends Subcommand {
             Restore restore = new Restore(archive, branch, target, this);
             Branch.Chain chain = restore.plan();
             long now = System.currentTimeMillis();
-            StartingPoint start = bump == null
-                    ? StartingPoint.ofBackup(
-                            catalog.clockOffset(now),
-                            snapshot == null ? bootstrap.members().size() : 1,
-                            now)
-                    : StartingPoint.ofRestore(bump, now);
+            StartingPoint start = bump != null ? StartingPoint.ofRestore(bump, now) : snapshot == null ? StartingPoint.ofBackup(catalog, bootstrap.members().size(), now) : StartingPoint.ofBackupNow(catalog, now);
             Path path = snapshot == null ? member.dataDir() : snapshot;
             if (target.revision() == 0
                     && at != null
@@ -341,7 +336,7 @@ final class BackupCommand extends Subcommand {
         /** @param revision the result, or 0 if it is not known yet */
         private static String describeRaise(StartingPoint start, long revision) {
             if (start.deferredOffset().isPresent()) {
-                return "raised when the cluster starts";
+                return "raised at the first start";
             }
             return revision > 0
                     ? "raised to " + revision

@@ -290,12 +290,12 @@ class BackupCommandTest {
     void restore_raises_the_revision_and_keeps_keys_attached_to_their_leases() throws Exception {
         assertThat(succeeded(backup("restore", "--data-dir=" + data)))
                 .startsWith("restored 3 keys at revision 4 (")
-                .contains(" into " + data + "; the revision is raised to ");
-        long raised = printedRevision();
+                .contains(" into " + data + "; the revision is raised at the first start");
 
-        try (NightjarServer server = start(data, Map.of())) {
+try (NightjarServer server = start(data, Map.of())) {
+long raised = server.compactedRevision();
             assertServes(server, raised, "a", "b", "c");
-            assertThat(server.compactedRevision()).isEqualTo(raised);
+            assertThat(raised).isGreaterThanOrEqualTo(1_000_000_000);
             call(server, "Lease/LeaseRevoke", LeaseRevokeRequest.newBuilder().setID(LEASE));
             assertServes(server, raised + 1, "a", "b");
         }
@@ -321,6 +321,20 @@ class BackupCommandTest {
     }
 
     @Test
+    void revision_is_ahead_of_a_store_that_was_restored_later_but_has_served_earlier() throws Exception {
+        succeeded(backup("restore", "--data-dir=" + data));
+        succeeded(backup("restore", "--data-dir=" + directory.resolve("later")));
+        long seen;
+        try (NightjarServer server = start(directory.resolve("later"), Map.of())) {
+            seen = put(server, "d", 0);
+        }
+
+        try (NightjarServer server = start(data, Map.of())) {
+            assertThat(server.compactedRevision()).isGreaterThan(seen + 1);
+        }
+    }
+
+    @Test
     void restore_takes_a_revision_or_a_time_and_a_bump() {
         assertThat(succeeded(backup("restore", "--data-dir=" + data, "--at=2", "--bump-revision=0")))
                 .startsWith("restored 1 key at revision 2 (")
@@ -339,7 +353,7 @@ class BackupCommandTest {
 
         assertThat(succeeded(backup("restore", "--data-dir=" + data, "--at=3", "--dry-run")))
                 .contains("target:   revision 3", "base:     revision 1 (", ", up to revision 3 (")
-                .contains("revision: raised to ", "output:   " + data);
+                .contains("revision: raised at the first start", "output:   " + data);
         assertThat(files(directory)).isEqualTo(before);
 
         succeeded(backup("restore", "--data-dir=" + data));
@@ -384,7 +398,6 @@ class BackupCommandTest {
 
         assertThat(second.memberId()).isNotEqualTo(first.memberId());
         assertThat(second.clusterId()).isEqualTo(first.clusterId());
-        assertThat(out.toString(UTF_8)).contains("the revision is raised when the cluster starts");
     }
 
     @ParameterizedTest

@@ -156,6 +156,9 @@ public final class BackupCoordinator {
 
     /** See {@link Uploader#flush}. */
     public boolean flush(Duration timeout) {
+        if (raft.status().isLeader()) {
+            uploader.activate(); // the uploader may have stopped since the last election
+        }
         return uploader.flush(timeout);
     }
 

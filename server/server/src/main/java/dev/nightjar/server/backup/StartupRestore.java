@@ -47,7 +47,7 @@ public final class StartupRestore implements Restore.Listener {
         Restore restore = new Restore(archive, catalog.select(null), RestoreTarget.LATEST, new StartupRestore());
         // After the listing, or an upload that the previous server makes meanwhile would look like a wrong clock.
         long nowMillis = clock.millis();
-        StartingPoint start = StartingPoint.ofBackup(catalog.clockOffset(nowMillis), 1, nowMillis);
+        StartingPoint start = StartingPoint.ofBackupNow(catalog, nowMillis);
         var result = restore.resume(
                 start.origin().index(), start.revision(), nowMillis, source -> member.restoreAtStart(source, start));
         LOG.atInfo()

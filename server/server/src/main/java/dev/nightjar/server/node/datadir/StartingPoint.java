@@ -4,6 +4,8 @@
  */
 package dev.nightjar.server.node.datadir;
 
+import dev.nightjar.backup.Upload;
+import dev.nightjar.backup.Catalog;
 import dev.nightjar.consensus.jraft.RaftFiles.Origin;
 import dev.nightjar.core.mvcc.RevisionClock;
 import java.util.OptionalLong;
@@ -16,8 +18,9 @@ import java.util.OptionalLong;
  *   new cluster                    1              1            1
  *   import of a stopped etcd       etcd's         etcd's       kept
  *   snapshot restore, by any tool  1              from clock   kept, or raised by --bump-revision
- *   backup restore, one member     the revision   from clock   from clock
+ *   backup restore, one member     from clock     from clock   from the clock at the first start
  *   backup restore, a cluster      1              from clock   from the first leader's clock
+ *   restore at start               from clock     from clock   from clock
  *   forced cluster                 continues      from clock   kept
  * </pre>
  *
@@ -50,18 +53,23 @@ public record StartingPoint(
     }
 
     /**
-     * Begins with a state from an archive, at a revision that no client has seen.
+     * Begins with a state from an archive. The revision is raised at the first start, because the members must agree on
+     * it, and because another restored store may serve until then.
      *
-     * @param offset by how much the archive is ahead of the {@link RevisionClock}
      * @param members the size of the new cluster
      */
-    public static StartingPoint ofBackup(long offset, int members, long nowMillis) {
-        long revision = RevisionClock.at(nowMillis) + offset;
-        long term = revision / REVISIONS_PER_TERM;
+    public static StartingPoint ofBackup(Catalog archive, int members, long nowMillis) {
+        StartingPoint sole = ofBackupNow(archive, nowMillis);
         // The bump compacts the history, of which members that have read different bases have different parts.
-        return members == 1
-                ? new StartingPoint(new Origin(revision, Origin.FIRST.term()), term, revision, 0, OptionalLong.empty())
-                : new StartingPoint(Origin.FIRST, term, 0, 1, OptionalLong.of(offset));
+        return new StartingPoint(members == 1 ? sole.origin : Origin.FIRST, sole.minTerm, 0, 1, OptionalLong.of(archive.clockOffset(Upload::revision, nowMillis)));
+    }
+
+    /** Like {@link #ofBackup} for one member, but raises the revision at once: at start, or to write a snapshot. */
+    public static StartingPoint ofBackupNow(Catalog archive, long nowMillis) {
+        long revision = RevisionClock.at(nowMillis) + archive.clockOffset(Upload::revision, nowMillis);
+        // The archive records no terms. Deriving the term from the index keeps it from falling with a wrong clock.
+        long index = RevisionClock.at(nowMillis) + archive.clockOffset(Upload::to, nowMillis);
+        return new StartingPoint(new Origin(index, Origin.FIRST.term()), index / REVISIONS_PER_TERM, revision, 0, OptionalLong.empty());
     }
 
     /** Returns the lower bound of the term after a restore or {@code --force-new-cluster}. */
