@@ -195,11 +195,12 @@ public final class Catalog {
         return matching.getFirst();
     }
 
-    /** Returns what must be added to the {@link RevisionClock} to exceed a counter of all uploads. */
-    public long clockOffset(ToLongFunction<Upload> counter, long nowMillis) {
-        return entries.stream().map(Entry::upload)
-                .mapToLong(upload -> RevisionClock.offset(counter.applyAsLong(upload), upload.millis(), nowMillis))
-                .max()
-                .orElse(0);
+    /** Returns a clock that is ahead of a counter of all uploads. */
+    public RevisionClock clock(ToLongFunction<Upload> counter) {
+        RevisionClock clock = RevisionClock.INITIAL;
+        for (Entry entry : entries) {
+            clock = clock.including(counter.applyAsLong(entry.upload), entry.upload.millis());
+        }
+        return clock;
     }
 }

@@ -102,8 +102,11 @@ public final class Uploader implements AutoCloseable {
 
     private volatile long activatedNanos;
 
-    /** The end of the newest base. A delta must reach it, or a restore could not tell an idle period from a gap. */
-    private volatile long baseIndex;
+    /**
+     * A delta must reach this index even if it is empty: the end of the newest base, or a restore could not tell an idle
+     * period from a gap; or the start of a fork, or a restore would see only the other side.
+     */
+    private volatile long requiredIndex;
 
     // What may be uploaded until the next listing.
     private final AtomicLong deltasUntilListing = new AtomicLong();
@@ -300,8 +303,8 @@ public final class Uploader implements AutoCloseable {
         if (from == null) {
             return false;
         }
-        boolean behindBase = from.index() < baseIndex;
-        if (from.checkedIndex() > headIndex || (from.checkedIndex() == headIndex && !behindBase)) {
+        boolean required = from.index() < requiredIndex;
+        if (from.checkedIndex() > headIndex || (from.checkedIndex() == headIndex && !required)) {
             return false;
         }
         try (ChangeRecords changes =
@@ -316,7 +319,7 @@ public final class Uploader implements AutoCloseable {
                         + from.revision());
             }
             ChangeRecords.Range range = changes.range();
-            if (range.isEmpty() && !behindBase) {
+            if (range.isEmpty() && !required) {
                 progress.advance(new Position(
                         from.history(),
                         from.index(),
@@ -516,6 +519,9 @@ public final class Uploader implements AutoCloseable {
      */
     private Position findStart(@Nullable Chain chain, @Nullable Part last, long history) {
         FrameInfo head = store.published();
+        if (!forks.error().isEmpty()) {
+            requiredIndex = head.appliedIndex();
+        }
         if (chain == null) {
             return last != null && hasChanges(last.upload(), head.appliedIndex())
                     ? positionAfter(last)
@@ -526,7 +532,7 @@ public final class Uploader implements AutoCloseable {
             unprovenBase = chain.base().upload();
         }
         if (last != null && hasChanges(last.upload(), chain.end().to())) {
-            baseIndex = chain.end().to();
+            requiredIndex = Math.max(requiredIndex, chain.end().to());
             return positionAfter(last);
         }
         return positionAfter(chain.last().lastPart());
@@ -654,7 +660,7 @@ public final class Uploader implements AutoCloseable {
                 expiry.abandon(upload);
                 throw e;
             }
-            baseIndex = end.appliedIndex();
+            requiredIndex = end.appliedIndex();
             LOG.atInfo()
                     .addKeyValue("revision", end.revision())
                     .addKeyValue("history", "%016x".formatted(history))

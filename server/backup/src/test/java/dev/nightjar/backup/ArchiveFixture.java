@@ -224,7 +224,7 @@ abstract class ArchiveFixture implements Restore.Listener {
     }
 
     final long nextRevision(long nowMillis) throws IOException {
-        return RevisionClock.at(nowMillis) + catalog().clockOffset(Upload::revision, nowMillis);
+        return catalog().clock(Upload::revision).next(nowMillis);
     }
 
     /** Returns a member that has restored itself at start. */

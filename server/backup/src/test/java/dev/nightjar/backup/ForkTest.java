@@ -146,4 +146,18 @@ class ForkTest extends ArchiveFixture {
 
         assertThat(start(stale).isForked()).isFalse();
     }
+
+    @Test
+    void survivor_that_has_lost_changes_has_a_branch_before_its_first_write() throws IOException {
+        member.grant(1, 60);
+        backUp(member);
+        TestMember survivor = closeLater(member.copy(directory.resolve("survivor")));
+        putAndBackUp(member, "lost");
+        survivor.renew(1);
+
+        assertThat(start(survivor).isForked()).isTrue();
+
+        assertRestoreFails(RestoreTarget.LATEST).hasMessageContaining("select one with --history");
+        assertRestores(survivor, catalog().branches().getLast(), RestoreTarget.LATEST);
+    }
 }

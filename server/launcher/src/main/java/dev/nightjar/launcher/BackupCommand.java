@@ -234,7 +234,7 @@ final class BackupCommand extends Subcommand {
                         "cannot write to " + scratchDirectory + "; choose another --scratch-dir: " + e.getMessage(), e);
             } catch (IOException e) {
                 String advice =
-                        "\nDelete the damaged files. If the newest backup needs them, the server then uploads a new base.";
+                        "\nMove the damaged files out of the archive. If the newest backup needs them, the server then uploads a new base.";
                 throw restore.hasFoundDamage() ? new IOException(e.getMessage() + advice, e) : e;
             } finally {
                 endProgress();
@@ -335,7 +335,7 @@ final class BackupCommand extends Subcommand {
 
         /** @param revision the result, or 0 if it is not known yet */
         private static String describeRaise(StartingPoint start, long revision) {
-            if (start.deferredOffset().isPresent()) {
+            if (start.deferredRaise() != null) {
                 return "raised at the first start";
             }
             return revision > 0

@@ -457,7 +457,7 @@ long raised = server.compactedRevision();
         String url = archive.toUri().toString();
 
         assertThat(run("backup", "verify", url, key)).isEqualTo(1);
-        assertThat(errors().contains("Delete the damaged files")).isEqualTo(!damage.matches("key|missing"));
+        assertThat(errors().contains("Move the damaged files")).isEqualTo(!damage.matches("key|missing"));
         assertThat(run("backup", "restore", url, key, "--snapshot=" + directory.resolve("snapshot.db")))
                 .isEqualTo(1);
         assertThat(run("backup", "restore", url, key, "--data-dir=" + data)).isEqualTo(1);

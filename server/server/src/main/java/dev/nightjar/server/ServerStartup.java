@@ -241,7 +241,7 @@ final class ServerStartup {
             try {
                 archive = Archive.open(backup.url(), backup.keyFile(), backup.oldKeyFiles());
             } catch (IOException e) {
-                throw new StartupException("invalid --backup-key-file: " + e.getMessage(), e);
+                throw new StartupException("invalid --backup-key-file" + (backup.oldKeyFiles().isEmpty() ? "" : " or --backup-old-key-files") + ": " + e.getMessage(), e);
             }
             rollback.push(archive::close);
         }

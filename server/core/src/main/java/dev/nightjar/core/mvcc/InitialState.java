@@ -42,16 +42,10 @@ public final class InitialState {
         return row == null ? HistoryDigest.NONE : ByteBuffer.wrap(row).getInt();
     }
 
-    /**
-     * Leaves it to {@link #start} to raise the revision, because members cannot agree on a time before they have a log.
-     *
-     * @param offset see {@link RevisionClock}
-     */
-    public static void deferRaise(MvccStore store, long offset) {
-        store.putRow(
-                RowTypes.PENDING_RAISE,
-                ID,
-                ByteBuffer.allocate(Long.BYTES).putLong(offset).array());
+    /** Leaves it to {@link #start} to raise the revision, because members cannot agree on a time before they have a log. */
+    public static void deferRaise(MvccStore store, RevisionClock clock) {
+        ByteBuffer body = ByteBuffer.allocate(2 * Long.BYTES).putLong(clock.offset()).putLong(Math.max(clock.highest(), store.currentRevision()));
+        store.putRow(RowTypes.PENDING_RAISE, ID, body.array());
     }
 
     /**
@@ -68,10 +62,8 @@ public final class InitialState {
         if (pending == null) {
             return false;
         }
-        long revision = RevisionClock.at(millis) + ByteBuffer.wrap(pending).getLong();
-        if (revision <= store.currentRevision()) { // the leader's clock is behind that of the restore
-            revision = RevisionClock.offset(store.currentRevision(), 0, 0);
-        }
+ByteBuffer clock = ByteBuffer.wrap(pending);
+long revision = new RevisionClock(clock.getLong(), clock.getLong()).next(millis);
         store.removeRow(RowTypes.PENDING_RAISE, ID);
         store.putRaisedRevision(revision);
         state.times.onRaise(state.batch, revision);

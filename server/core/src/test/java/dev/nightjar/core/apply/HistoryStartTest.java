@@ -71,9 +71,9 @@ final class HistoryStartTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void deferred_raise_happens_once_whatever_the_clock_says(boolean rightClock) throws IOException {
-        long raised = rightClock ? RevisionClock.at(NOW) : 1_000_000_000;
+        long raised = rightClock ? RevisionClock.at(NOW) : 2_000_000_000;
         try (TestStateMachine machine = open("member")) {
-            InitialState.deferRaise(machine.store, 0);
+            InitialState.deferRaise(machine.store, RevisionClock.INITIAL);
             machine.commit();
             put(machine, FORMAT, rightClock ? NOW : 1);
             machine.commit();

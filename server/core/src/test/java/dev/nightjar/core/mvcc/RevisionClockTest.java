@@ -14,7 +14,7 @@ final class RevisionClockTest {
     private static final long THEN = Instant.parse("2027-01-01T00:00:00Z").toEpochMilli();
 
     private static long raise(long revision, long millis, long nowMillis) {
-        return RevisionClock.at(nowMillis) + RevisionClock.offset(revision, millis, nowMillis);
+        return RevisionClock.INITIAL.including(revision, millis).next(nowMillis);
     }
 
     @ParameterizedTest
@@ -22,7 +22,7 @@ final class RevisionClockTest {
     void any_clock_exceeds_the_archive_and_its_lost_changes(String year) {
         long now = Instant.parse(year + "-01-01T00:00:00Z").toEpochMilli();
         for (long revision : new long[] {1, 1_000_000_000, RevisionClock.at(THEN), 2 * RevisionClock.at(THEN)}) {
-            assertThat(raise(revision, THEN, now)).isBetween(revision + 500_000_000, 1L << 47);
+            assertThat(raise(revision, THEN, now)).isBetween(revision + 10_000_000, 1L << 47);
         }
     }
 
@@ -36,5 +36,14 @@ final class RevisionClockTest {
         }
 
         assertThat(raise(original, THEN, millis)).isGreaterThan(revision);
+    }
+
+    @Test
+    void correct_clock_soon_passes_a_restore_with_a_slow_one() {
+        long raised = RevisionClock.at(THEN);
+        long slow = raise(raised, THEN, THEN - 600_000);
+
+        assertThat(slow).isGreaterThan(raised);
+        assertThat(raise(raised, THEN, THEN + 101_000)).isGreaterThan(slow);
     }
 }

@@ -206,7 +206,9 @@ public final class MemberInitializer {
                     backup.writeMetadata(state);
                 }
                 members.forEach(state::addMember);
-                start.deferredOffset().ifPresent(offset -> InitialState.deferRaise(store, offset));
+                if (start.deferredRaise() != null) {
+InitialState.deferRaise(store, start.deferredRaise());
+}
                 state.commit();
                 if (members.size() > 1) {
                     InitialState.recordDigest(store);

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.node.datadir;
 
+import org.jspecify.annotations.Nullable;
 import dev.nightjar.backup.Upload;
 import dev.nightjar.backup.Catalog;
 import dev.nightjar.consensus.jraft.RaftFiles.Origin;
@@ -33,10 +34,10 @@ import java.util.OptionalLong;
  * @param minTerm the lower bound of this member's term; members need not agree on it
  * @param revision the revision that the source must be raised to, or 0
  * @param revisionBump the amount to add to the revision
- * @param deferredOffset the offset from the clock, if the first log entry raises the revision
+ * @param deferredRaise the clock with which the first log entry raises the revision, if it does
  */
 public record StartingPoint(
-        Origin origin, long minTerm, long revision, long revisionBump, OptionalLong deferredOffset) {
+        Origin origin, long minTerm, long revision, long revisionBump, @Nullable RevisionClock deferredRaise) {
     static final StartingPoint NEW_CLUSTER = ofImport(Origin.FIRST);
 
     /** Allows for one election per millisecond. */
@@ -44,12 +45,12 @@ public record StartingPoint(
 
     /** Continues after the last entry of a member that has lost nothing. */
     static StartingPoint ofImport(Origin last) {
-        return new StartingPoint(last, 0, 0, 0, OptionalLong.empty());
+        return new StartingPoint(last, 0, 0, 0, null);
     }
 
     /** Begins with a restored state whose revision the operator has chosen. */
     public static StartingPoint ofRestore(long revisionBump, long nowMillis) {
-        return new StartingPoint(Origin.FIRST, termAt(nowMillis), 0, revisionBump, OptionalLong.empty());
+        return new StartingPoint(Origin.FIRST, termAt(nowMillis), 0, revisionBump, null);
     }
 
     /**
@@ -61,15 +62,16 @@ public record StartingPoint(
     public static StartingPoint ofBackup(Catalog archive, int members, long nowMillis) {
         StartingPoint sole = ofBackupNow(archive, nowMillis);
         // The bump compacts the history, of which members that have read different bases have different parts.
-        return new StartingPoint(members == 1 ? sole.origin : Origin.FIRST, sole.minTerm, 0, 1, OptionalLong.of(archive.clockOffset(Upload::revision, nowMillis)));
+RevisionClock clock = archive.clock(Upload::revision);
+return members == 1 ? new StartingPoint(sole.origin, sole.minTerm, 0, 1, clock) : new StartingPoint(Origin.FIRST, sole.minTerm, 0, 1, clock.rounded());
     }
 
     /** Like {@link #ofBackup} for one member, but raises the revision at once: at start, or to write a snapshot. */
     public static StartingPoint ofBackupNow(Catalog archive, long nowMillis) {
-        long revision = RevisionClock.at(nowMillis) + archive.clockOffset(Upload::revision, nowMillis);
-        // The archive records no terms. Deriving the term from the index keeps it from falling with a wrong clock.
-        long index = RevisionClock.at(nowMillis) + archive.clockOffset(Upload::to, nowMillis);
-        return new StartingPoint(new Origin(index, Origin.FIRST.term()), index / REVISIONS_PER_TERM, revision, 0, OptionalLong.empty());
+        long revision = archive.clock(Upload::revision).next(nowMillis);
+        // The archive records no terms. But each stems from an earlier time or from an index, as this one does.
+        long index = archive.clock(upload -> Math.max(upload.to(), RevisionClock.at(upload.millis() - 1))).next(nowMillis);
+        return new StartingPoint(new Origin(index, Origin.FIRST.term()), index / REVISIONS_PER_TERM, revision, 0, null);
     }
 
     /** Returns the lower bound of the term after a restore or {@code --force-new-cluster}. */
