@@ -123,7 +123,8 @@
                 <filter>
                   <artifact>dev.nightjar:nightjar-backup</artifact>
                   <excludes>
-                    <!-- Needs the AWS SDK. -->
+                    <!-- These need the AWS SDK. -->
+                    <exclude>dev/nightjar/backup/storage/Aws*</exclude>
                     <exclude>dev/nightjar/backup/storage/S3Bucket*</exclude>
                   </excludes>
                 </filter>

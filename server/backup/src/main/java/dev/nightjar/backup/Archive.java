@@ -23,6 +23,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -55,6 +56,8 @@ public final class Archive implements AutoCloseable {
     /** In the order of their codes. */
     private static final List<Kind> KINDS =
             List.of(Kind.PUT, Kind.DELETE, Kind.RAISE, Kind.LEASE, Kind.USER, Kind.ROLE, Kind.AUTH);
+
+    private static final Duration RETRY_TIME = Duration.ofMinutes(2);
 
     private final ArchiveUrl url;
     private final ObjectStore store;
@@ -123,14 +126,19 @@ public final class Archive implements AutoCloseable {
         }
     }
 
-    /** Reads the key file, if there is one, but does not access the archive yet. */
+    /** Reads the key file, if there is one, but does not access the archive yet. Requests outlast a short outage. */
     public static Archive open(ArchiveUrl url, @Nullable Path keyFile) throws IOException {
         return open(url, keyFile, List.of());
     }
 
     /** @param oldKeyFiles further keys for reading, among which may be {@link #NO_KEY} */
     public static Archive open(ArchiveUrl url, @Nullable Path keyFile, List<String> oldKeyFiles) throws IOException {
-        return new Archive(url, url.open(), keyFile, oldKeyFiles);
+        return new Archive(url, url.open(RETRY_TIME), keyFile, oldKeyFiles);
+    }
+
+    /** Opens an archive that reports failures promptly, because an {@link Uploader} retries or hands over by itself. */
+    public static Archive openForUploader(BackupConfig config) throws IOException {
+        return new Archive(config.url(), config.url().open(), config.keyFile(), config.oldKeyFiles());
     }
 
     ArchiveUrl url() {

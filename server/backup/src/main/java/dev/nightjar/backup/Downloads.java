@@ -18,7 +18,7 @@ import java.util.concurrent.Future;
 
 /** Returns the files of some uploads in order, and downloads ahead. Not thread-safe. */
 final class Downloads implements AutoCloseable {
-    /** Most deltas are small, so that the latency of the store limits a reader. */
+    /** Most deltas are small, so that latency limits a reader. The launcher keeps as many idle connections. */
     private static final int MAX_DOWNLOADS = 64;
 
     private static final long MAX_BYTES_AHEAD = 4 << 20;

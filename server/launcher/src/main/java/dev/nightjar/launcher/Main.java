@@ -74,6 +74,7 @@ public final class Main {
         System.setOut(new PrintStream(new FileOutputStream(FileDescriptor.out), true, StandardCharsets.UTF_8));
         System.setErr(Terminal.standardError());
         configureJdkTls();
+        configureS3();
         Main main = new Main(new ServerProcess.NightjarLauncher(), System.out, System.err);
         Logging.redirectStandardStreams();
         int code = main.runProcess(List.of(arguments));
@@ -94,6 +95,24 @@ public final class Main {
         properties.putIfAbsent("jdk.tls.server.disableExtensions", "server_name");
         // The default is 8. A handshake message remains limited to 32 KiB.
         properties.putIfAbsent("jdk.tls.maxCertificateChainLength", "100");
+    }
+
+    /** Makes the settings for S3 that the JDK and the SDK's credential providers take only from system properties. */
+    private static void configureS3() {
+        Properties properties = System.getProperties();
+        properties.putIfAbsent(
+                "software.amazon.awssdk.http.service.impl", "dev.nightjar.backup.storage.AwsHttpService");
+        // One idle connection for each concurrent download. The default is 5.
+        properties.putIfAbsent("http.maxConnections", "64");
+        // Allows the password in https_proxy.
+        properties.putIfAbsent("jdk.http.auth.tunneling.disabledSchemes", "");
+        for (String name : List.of("REGION", "PROFILE")) {
+            String fallback = System.getenv().getOrDefault("AWS_DEFAULT_" + name, "");
+            if (!fallback.isBlank()
+                    && System.getenv().getOrDefault("AWS_" + name, "").isBlank()) {
+                properties.putIfAbsent("aws." + name.toLowerCase(Locale.ROOT), fallback);
+            }
+        }
     }
 
     private int runProcess(List<String> arguments) {

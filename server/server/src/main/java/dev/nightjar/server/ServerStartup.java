@@ -239,7 +239,7 @@ final class ServerStartup {
         BackupConfig backup = config.backup();
         if (backup != null) {
             try {
-                archive = Archive.open(backup.url(), backup.keyFile(), backup.oldKeyFiles());
+                archive = Archive.openForUploader(backup);
             } catch (IOException e) {
                 throw new StartupException("invalid --backup-key-file" + (backup.oldKeyFiles().isEmpty() ? "" : " or --backup-old-key-files") + ": " + e.getMessage(), e);
             }
@@ -253,8 +253,9 @@ final class ServerStartup {
         }
         int partBytes = config.budget().backupPartBytes();
         var source = new Uploader.Source(node.store, node.registries, node.clock::millis, partBytes);
+        Uploader uploader = new Uploader(Objects.requireNonNull(config.backup()), archive, source);
         BackupCoordinator backup = new BackupCoordinator(
-                new Uploader(Objects.requireNonNull(config.backup()), archive, source),
+                uploader,
                 node.raft,
                 node.registries.members(),
                 node.cluster.statuses(),
@@ -275,12 +276,10 @@ final class ServerStartup {
                 new MemberInitializer(member.dataDir(), member.walDir(), bootstrap.identity(), bootstrap.members());
         if (bootstrap.voters().size() > 1) {
             initializer.bootstrap();
-        } else if (archive != null
-                && backup != null
-                && backup.restoresAtStart()
-                && !Identity.existsIn(member.dataDir())) {
-            try {
-                StartupRestore.run(backup, archive, initializer, environment.clock());
+        } else if (backup != null && backup.restoresAtStart() && !Identity.existsIn(member.dataDir())) {
+            try (Archive source = Archive.open(backup.url(), backup.keyFile(), backup.oldKeyFiles())) {
+                StartupRestore.run(
+                        backup, source, initializer, environment.clock().millis());
             } catch (IOException e) {
                 throw new StartupException("cannot restore the backup: " + FileErrors.describe(e), e);
             }

@@ -6,7 +6,8 @@ package dev.nightjar.backup.storage;
 
 import java.net.URI;
 import java.nio.file.Path;
-import java.util.function.Supplier;
+import java.time.Duration;
+import java.util.function.Function;
 
 /**
  * The location of an archive: {@code file:///path}, or {@code
@@ -14,9 +15,9 @@ import java.util.function.Supplier;
  */
 public final class ArchiveUrl {
     private final String canonical;
-    private final Supplier<ObjectStore> store;
+    private final Function<Duration, ObjectStore> store;
 
-    private ArchiveUrl(String canonical, Supplier<ObjectStore> store) {
+    private ArchiveUrl(String canonical, Function<Duration, ObjectStore> store) {
         this.canonical = canonical;
         this.store = store;
     }
@@ -35,7 +36,7 @@ public final class ArchiveUrl {
                 throw new IllegalArgumentException(
                         "s3:// URLs need the standalone server; an embedded server supports only file:// URLs");
             }
-            return new ArchiveUrl(location.toString(), () -> new S3Store(location));
+            return new ArchiveUrl(location.toString(), retryTime -> new S3Store(location, retryTime));
         }
         throw new IllegalArgumentException("the URL must have the form file:///path or s3://bucket/prefix");
     }
@@ -47,12 +48,17 @@ public final class ArchiveUrl {
         }
         String canonical = "file://" + Urls.encodePath("/" + Urls.normalizedPath(uri));
         Path root = Path.of(URI.create(canonical));
-        return new ArchiveUrl(canonical, () -> new DirectoryStore(root));
+        return new ArchiveUrl(canonical, _ -> new DirectoryStore(root));
     }
 
     /** Returns the store without accessing it. The caller closes it. */
     public ObjectStore open() {
-        return store.get();
+        return open(Duration.ZERO);
+    }
+
+    /** Like {@link #open()}, but an S3 store retries after transient failures, until this time passes without progress. */
+    public ObjectStore open(Duration retryTime) {
+        return store.apply(retryTime);
     }
 
     /** Returns the URL in a canonical form, which depends on neither the environment nor the file system. */

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.backup.storage;
 
-import java.io.IOException;
 import java.net.URI;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
@@ -70,7 +69,7 @@ record S3Location(
         return parameters;
     }
 
-    private static URI parseEndpoint(String text, String subject) {
+    static URI parseEndpoint(String text, String subject) {
         rejectUserInfo(text, subject);
         URI uri = Urls.parse(text, subject);
         String scheme = String.valueOf(uri.getScheme()).toLowerCase(Locale.ROOT);
@@ -93,25 +92,6 @@ record S3Location(
             throw new IllegalArgumentException(subject + " must not contain credentials or an @;"
                     + " set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY instead");
         }
-    }
-
-    /** Returns the endpoint of the URL or else of the environment, or null for AWS. */
-    @Nullable
-    URI resolveEndpoint(Map<String, String> environment) throws IOException {
-        if (endpoint != null) {
-            return endpoint;
-        }
-        for (String name : List.of("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")) {
-            String value = environment.getOrDefault(name, "").strip();
-            if (!value.isEmpty()) {
-                try {
-                    return parseEndpoint(value, name);
-                } catch (IllegalArgumentException e) {
-                    throw new IOException(e.getMessage(), e);
-                }
-            }
-        }
-        return null;
     }
 
     @Override

@@ -5,16 +5,19 @@
 package dev.nightjar.backup.storage;
 
 import java.io.ByteArrayInputStream;
-import java.io.FilterInputStream;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InterruptedIOException;
 import java.nio.file.NoSuchFileException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
@@ -23,6 +26,8 @@ import java.util.function.LongSupplier;
 import java.util.function.ObjLongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Stores files in an S3 bucket. The first operation loads the AWS SDK.
@@ -31,19 +36,45 @@ import org.jspecify.annotations.Nullable;
  * ends a blocked write: {@code HttpURLConnection} has no write timeout, and closing a TLS socket waits for the writer.
  */
 final class S3Store implements ObjectStore {
+    private static final Logger LOG = LoggerFactory.getLogger(S3Store.class);
+
     /** How long an upload may go without handing bytes to the socket, or without a response after the last ones. */
     private static final Duration WRITE_TIMEOUT = Duration.ofSeconds(30);
 
+    /** Limits retries until the first success, because the endpoint may be mistyped. */
+    private static final Duration MAX_INITIAL_RETRY_TIME = Duration.ofSeconds(15);
+
+    private static final long MIN_BACKOFF_MILLIS = 100;
+    private static final long MAX_BACKOFF_MILLIS = 3_000;
+
     private final S3Location location;
+    private final Duration retryTime;
+    private final CountDownLatch closed = new CountDownLatch(1);
     private final ReentrantLock creationLock = new ReentrantLock();
     private volatile @Nullable S3Bucket bucket;
-    private volatile boolean closed;
+    private volatile boolean hasSucceeded;
 
-    S3Store(S3Location location) {
-        this.location = location;
+    @FunctionalInterface
+    private interface Attempt<T> {
+        T run() throws IOException;
     }
 
-    /** The embedded jar has neither the SDK nor the class that uses it, but its host may have the SDK. */
+    /** A failure that another attempt may not have. */
+    private static final class TransientException extends IOException {
+        private static final long serialVersionUID = 1L;
+
+        TransientException(@Nullable String reason) {
+            super(reason);
+        }
+    }
+
+    /** @param retryTime see {@link ArchiveUrl#open(Duration)} */
+    S3Store(S3Location location, Duration retryTime) {
+        this.location = location;
+        this.retryTime = retryTime;
+    }
+
+    /** The embedded jar has neither the SDK nor the classes that use it, but its host may have the SDK. */
     static boolean isAvailable() {
         return S3Store.class.getResource("S3Bucket.class") != null
                 && S3Store.class.getResource("/software/amazon/awssdk/services/s3/S3Client.class") != null;
@@ -59,66 +90,132 @@ final class S3Store implements ObjectStore {
                 return super.read(buffer, offset, length);
             }
         };
-        Callable<@Nullable Void> request = () -> {
-            bucket().put(location.prefix() + name, body, content.length);
-            return null;
+        Callable<Boolean> request = () -> {
+            bucket().put(location.prefix() + name, content, body);
+            return true;
         };
-        call("upload", name, request, () -> lastProgress.get() + WRITE_TIMEOUT.toNanos() - System.nanoTime());
+        retry("upload", name, () -> {
+            lastProgress.set(System.nanoTime());
+            return call(request, () -> lastProgress.get() + WRITE_TIMEOUT.toNanos() - System.nanoTime());
+        });
     }
 
     @Override
     public InputStream open(String name) throws IOException {
-        InputStream content = call("download", name, () -> bucket().get(location.prefix() + name));
-        return new FilterInputStream(content) {
-            @Override
-            public int read() throws IOException {
-                byte[] one = new byte[1];
-                return read(one, 0, 1) < 0 ? -1 : Byte.toUnsignedInt(one[0]);
-            }
+        Download download = new Download(name);
+        retry("download", name, download::connect);
+        return download;
+    }
 
-            @Override
-            public int read(byte[] buffer, int offset, int length) throws IOException {
-                try {
-                    return in.read(buffer, offset, length);
-                } catch (IOException | RuntimeException e) {
-                    throw failure("download", name, S3Bucket.sanitize(e));
-                }
+    /** Continues at its position after a failure, which relies on files not being overwritten with other content. */
+    private final class Download extends InputStream {
+        private final String name;
+        private S3Bucket.@Nullable Body body;
+        private long position;
+
+        /** The bytes at the start of the body that an earlier one has delivered. */
+        private long repeated;
+
+        Download(String name) {
+            this.name = name;
+        }
+
+        S3Bucket.Body connect() throws IOException {
+            S3Bucket.Body current = body;
+            if (current == null) {
+                current = call(() -> bucket().get(location.prefix() + name, position));
+                repeated = position - current.start();
+                body = current;
             }
-        };
+            return current;
+        }
+
+        @Override
+        public int read() throws IOException {
+            byte[] one = new byte[1];
+            return read(one, 0, 1) < 0 ? -1 : Byte.toUnsignedInt(one[0]);
+        }
+
+        @Override
+        public int read(byte[] buffer, int offset, int length) throws IOException {
+            return length == 0 ? 0 : retry("download", name, () -> readFrom(connect(), buffer, offset, length));
+        }
+
+        private int readFrom(S3Bucket.Body current, byte[] buffer, int offset, int length) throws IOException {
+            try {
+                current.content().skipNBytes(repeated);
+                repeated = 0;
+                if (position == current.end()) {
+                    return -1;
+                }
+                int count = current.content().read(buffer, offset, length);
+                if (count < 0) {
+                    throw new EOFException("Premature EOF");
+                }
+                position += count;
+                return count;
+            } catch (IOException | RuntimeException e) {
+                close();
+                throw new TransientException(S3Bucket.sanitize(e).getMessage());
+            }
+        }
+
+        @Override
+        public void close() {
+            try {
+                if (body != null) {
+                    body.content().close();
+                }
+            } catch (IOException | RuntimeException _) {
+                // Nothing more is needed from this connection.
+            }
+            body = null;
+        }
     }
 
     @Override
     public void list(ObjLongConsumer<String> visitor) throws IOException {
+        listPages("", null, "", (name, size) -> {
+            if (!name.isEmpty() && !name.endsWith("/")) { // not a folder marker
+                visitor.accept(name, size);
+            }
+        });
+    }
+
+    @Override
+    public List<String> children(String directory, String startAfter) throws IOException {
+        List<String> names = new ArrayList<>();
+        listPages(directory, "/", startAfter, (name, _) -> names.add(name.replace("/", "")));
+        return names.stream().filter(name -> name.compareTo(startAfter) > 0).toList();
+    }
+
+    private void listPages(
+            String directory, @Nullable String delimiter, String startAfter, ObjLongConsumer<String> visitor)
+            throws IOException {
+        String prefix = location.prefix() + directory;
+        String start = startAfter.isEmpty() ? null : prefix + startAfter;
         String next = null;
         do {
             String token = next;
-            S3Bucket.Page page = call("list", "", () -> bucket().list(location.prefix(), token));
-            page.sizes().forEach((key, size) -> {
-                if (!key.endsWith("/")) { // not a folder marker
-                    visitor.accept(key.substring(location.prefix().length()), size);
-                }
-            });
+            S3Bucket.Page page =
+                    retry("list", directory, () -> call(() -> bucket().list(prefix, delimiter, start, token)));
+            page.sizes().forEach((key, size) -> visitor.accept(key.substring(prefix.length()), size));
             next = page.nextToken();
         } while (next != null);
     }
 
     @Override
-    public List<String> children(String directory, String startAfter) throws IOException {
-        return call("list", directory, () -> bucket().children(location.prefix() + directory, startAfter));
-    }
-
-    @Override
     public void delete(String name) throws IOException {
-        Callable<@Nullable Void> request = () -> {
+        Callable<Boolean> request = () -> {
             bucket().delete(location.prefix() + name);
-            return null;
+            return true;
         };
-        call("delete", name, request);
+        retry("delete", name, () -> call(request));
     }
 
     @Override
     public void close() {
-        closed = true;
+        closed.countDown();
         S3Bucket current = bucket;
         if (current != null) {
             current.close();
@@ -130,10 +227,10 @@ final class S3Store implements ObjectStore {
         try {
             S3Bucket current = bucket;
             if (current == null) {
-                current = new S3Bucket(location, location.resolveEndpoint(System.getenv()));
+                current = new S3Bucket(location);
                 bucket = current;
             }
-            if (closed) {
+            if (closed.getCount() == 0) {
                 current.close(); // close() does not wait for the creation
                 throw new IOException("the store is closed");
             }
@@ -143,12 +240,48 @@ final class S3Store implements ObjectStore {
         }
     }
 
-    private <T extends @Nullable Object> T call(String operation, String name, Callable<T> request) throws IOException {
-        return call(operation, name, request, () -> Long.MAX_VALUE);
+    /** The retry time starts at the first failure, so that a request that has timed out is repeated too. */
+    private <T> T retry(String operation, String name, Attempt<T> attempt) throws IOException {
+        long failedNanos = 0;
+        for (long backoff = MIN_BACKOFF_MILLIS; ; backoff = Math.min(2 * backoff, MAX_BACKOFF_MILLIS)) {
+            try {
+                T result = attempt.run();
+                hasSucceeded = true;
+                return result;
+            } catch (TransientException e) {
+                IOException failure = failure(operation, name, e);
+                boolean first = backoff == MIN_BACKOFF_MILLIS;
+                failedNanos = first ? System.nanoTime() : failedNanos;
+                long elapsed = System.nanoTime() - failedNanos;
+                if (elapsed >= retryTime.toNanos() || (!hasSucceeded && elapsed >= MAX_INITIAL_RETRY_TIME.toNanos())) {
+                    throw failure;
+                }
+                pause(ThreadLocalRandom.current().nextLong(backoff / 2, backoff));
+                if (first) {
+                    LOG.atWarn().addKeyValue("error", failure.getMessage()).log("S3 request failed; retrying");
+                }
+            } catch (InterruptedIOException e) {
+                throw e;
+            } catch (IOException e) {
+                throw failure(operation, name, e);
+            }
+        }
     }
 
-    private <T extends @Nullable Object> T call(
-            String operation, String name, Callable<T> request, LongSupplier remainingNanos) throws IOException {
+    private void pause(long millis) throws InterruptedIOException {
+        try {
+            var _ = closed.await(millis, TimeUnit.MILLISECONDS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException("interrupted before repeating an S3 request");
+        }
+    }
+
+    private static <T> T call(Callable<T> request) throws IOException {
+        return call(request, () -> Long.MAX_VALUE);
+    }
+
+    private static <T> T call(Callable<T> request, LongSupplier remainingNanos) throws IOException {
         FutureTask<T> task = new FutureTask<>(request);
         Thread.ofVirtual().name("backup-s3").start(task);
         try {
@@ -157,8 +290,7 @@ final class S3Store implements ObjectStore {
                     return task.get(remainingNanos.getAsLong(), TimeUnit.NANOSECONDS);
                 } catch (TimeoutException e) {
                     if (remainingNanos.getAsLong() <= 0) {
-                        String reason = "no progress for " + WRITE_TIMEOUT.toSeconds() + " seconds";
-                        throw failure(operation, name, new IOException(reason));
+                        throw new TransientException("no progress for " + WRITE_TIMEOUT.toSeconds() + " seconds");
                     }
                 }
             }
@@ -166,10 +298,14 @@ final class S3Store implements ObjectStore {
             if (e.getCause() instanceof Error error) {
                 throw error;
             }
-            throw failure(operation, name, S3Bucket.sanitize(e));
+            IOException reason = S3Bucket.sanitize(e);
+            // A checked exception is from the creation of the client.
+            throw e.getCause() instanceof RuntimeException cause && S3Bucket.isTransient(cause)
+                    ? new TransientException(reason.getMessage())
+                    : reason;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new InterruptedIOException("interrupted during an S3 " + operation);
+            throw new InterruptedIOException("interrupted during an S3 request");
         } finally {
             task.cancel(true);
         }

@@ -8,10 +8,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
+import java.net.URI;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import software.amazon.awssdk.profiles.ProfileFile;
 
 class ArchiveUrlTest {
     @ParameterizedTest
@@ -73,13 +76,19 @@ class ArchiveUrlTest {
         Map<String, String> both = Map.of("AWS_ENDPOINT_URL", "http://all", "AWS_ENDPOINT_URL_S3", "http://s3");
         S3Location plain = S3Location.parse("s3://bucket");
 
-        assertThat(S3Location.parse("s3://bucket?endpoint=http://url").resolveEndpoint(both))
+        assertThat(endpoint(S3Location.parse("s3://bucket?endpoint=http://url"), both))
                 .hasHost("url");
-        assertThat(plain.resolveEndpoint(both)).hasHost("s3");
-        assertThat(plain.resolveEndpoint(Map.of("AWS_ENDPOINT_URL", "http://all")))
-                .hasHost("all");
-        assertThat(plain.resolveEndpoint(Map.of())).isNull();
-        assertThatThrownBy(() -> plain.resolveEndpoint(Map.of("AWS_ENDPOINT_URL", "http://id:hunter2@all")))
+        assertThat(endpoint(plain, both)).hasHost("s3");
+        assertThat(endpoint(plain, Map.of("AWS_ENDPOINT_URL", "http://all"))).hasHost("all");
+        assertThat(endpoint(plain, Map.of())).isNull();
+        assertThat(endpoint(
+                        plain, Map.of("AWS_ENDPOINT_URL", "http://all", "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "true")))
+                .isNull();
+        assertThatThrownBy(() -> endpoint(plain, Map.of("AWS_ENDPOINT_URL", "http://id:hunter2@all")))
                 .hasMessageStartingWith("AWS_ENDPOINT_URL must not contain credentials");
+    }
+
+    private static @Nullable URI endpoint(S3Location location, Map<String, String> environment) throws IOException {
+        return new AwsSettings(environment, ProfileFile.aggregator().build()).endpoint(location);
     }
 }

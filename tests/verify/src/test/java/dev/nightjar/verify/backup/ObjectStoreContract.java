@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.NoSuchFileException;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -91,6 +92,24 @@ abstract class ObjectStoreContract {
     }
 
     @Test
+    void children_are_the_files_and_directories_of_one_level_after_a_name() throws IOException {
+        try (ObjectStore store = open("children")) {
+            assertThat(store.children("", "")).isEmpty();
+            for (String name : List.of("a/b/1", "a/b/2", "a/c", "a/d/e/1", "ab/1")) {
+                store.put(name, new byte[1]);
+            }
+
+            assertThat(store.children("", "")).containsExactlyInAnyOrder("a", "ab");
+            assertThat(store.children("a/", "")).containsExactlyInAnyOrder("b", "c", "d");
+            assertThat(store.children("a/", "b")).containsExactlyInAnyOrder("c", "d");
+            assertThat(store.children("a/", "bb")).containsExactlyInAnyOrder("c", "d");
+            assertThat(store.children("a/", "c")).containsExactly("d");
+            assertThat(store.children("a/", "d")).isEmpty();
+            assertThat(store.children("missing/", "")).isEmpty();
+        }
+    }
+
+    @Test
     void stream_can_be_closed_early() throws IOException {
         byte[] content = randomBytes(1_000_000);
         try (ObjectStore store = open("early")) {
@@ -109,6 +128,7 @@ abstract class ObjectStoreContract {
                 store.put(NAME + i, new byte[1]);
             }
             assertThat(list(store)).hasSize(1_010);
+            assertThat(store.children(DIRECTORY, "file0")).hasSize(1_009).doesNotHaveDuplicates();
         }
     }
 }

@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.lang.management.ManagementFactory;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -32,6 +33,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import software.amazon.awssdk.regions.Region;
+import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.ObjectLockRule;
 
 @Tag("backup")
 class S3StoreTest extends ObjectStoreContract {
@@ -71,6 +75,34 @@ class S3StoreTest extends ObjectStoreContract {
                     .hasMessage(
                             "cannot list s3://missing/a/ at http://" + server.address() + ": HTTP 404 NoSuchBucket");
             assertThatThrownBy(() -> missing.put(NAME, new byte[1])).hasMessageEndingWith("NoSuchBucket");
+        }
+    }
+
+    @Test
+    void bucket_with_object_lock_accepts_uploads_and_deletions() throws IOException {
+        try (S3Client admin = S3Client.builder()
+                        .endpointOverride(URI.create("http://" + server.address()))
+                        .region(Region.US_EAST_1)
+                        .build();
+                ObjectStore store = ArchiveUrl.parse(url("a").replace(S3Server.BUCKET, "locked"))
+                        .open()) {
+            admin.createBucket(request -> request.bucket("locked").objectLockEnabledForBucket(true));
+            ObjectLockRule rule = ObjectLockRule.builder()
+                    .defaultRetention(retention -> retention.mode("COMPLIANCE").days(1))
+                    .build();
+            admin.putObjectLockConfiguration(request -> request.bucket("locked")
+                    .objectLockConfiguration(
+                            lock -> lock.objectLockEnabled("Enabled").rule(rule)));
+
+            store.put(NAME, randomBytes(100));
+            store.put(NAME, randomBytes(100));
+            assertThat(read(store, NAME)).isEqualTo(randomBytes(100));
+            store.delete(NAME);
+
+            assertThat(list(store)).isEmpty();
+            assertThat(admin.listObjectVersions(request -> request.bucket("locked"))
+                            .versions())
+                    .hasSize(2);
         }
     }
 

@@ -112,7 +112,7 @@ class LayeringTest {
         "wire, jdk.net.. io.netty.. io.grpc.. org.slf4j.. com.google.errorprone.annotations..",
         "consensus, com.alipay.sofa.jraft.. com.google.protobuf.. org.slf4j.. com.google.errorprone.annotations..",
         "backup, com.google.protobuf.. com.google.gson.. com.google.crypto.tink.. software.amazon.awssdk.. javax.crypto.."
-                + " org.slf4j.. dev.nightjar.api.. dev.nightjar.core.. com.google.errorprone.annotations..",
+                + " javax.xml.stream.. org.slf4j.. dev.nightjar.api.. dev.nightjar.core.. com.google.errorprone.annotations..",
         "core, com.google.protobuf.. com.google.gson.. org.slf4j.. dev.nightjar.api.. com.google.errorprone.annotations.."
     })
     void module_uses_only_allowed_libraries(String module, String libraries) {
@@ -167,12 +167,12 @@ class LayeringTest {
                 .check(ALL);
     }
 
-    /** The embedded jar leaves this class out. */
+    /** The embedded jar leaves these classes out. */
     @Test
-    void only_the_s3_bucket_depends_on_the_aws_sdk() {
+    void only_the_s3_adapter_depends_on_the_aws_sdk() {
         noClasses()
                 .that()
-                .doNotHaveSimpleName("S3Bucket")
+                .haveNameNotMatching(".*\\.backup\\.storage\\.(S3Bucket|Aws).*")
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage("software.amazon..")
