@@ -42,6 +42,7 @@ public final class Restore {
     private final RestoreTarget target;
     private final Listener listener;
     private final Map<Upload, String> damaged = new LinkedHashMap<>();
+    private @Nullable Upload resumedAt;
 
     /** Follows the progress. */
     public interface Listener {
@@ -202,8 +203,14 @@ public final class Restore {
                 state.continueHistory(epochs, digests.to());
                 var body = new Archive.Body(digests, new ArrayDeque<>(List.of(raise))::poll);
                 archive.write(upload, header, body, Integer.MAX_VALUE, archive.store()::put);
+                resumedAt = upload;
             }
         }));
+    }
+
+    /** Returns the delta that {@link #resume} has added. */
+    public Upload resumedAt() {
+        return Objects.requireNonNull(resumedAt);
     }
 
     /**

@@ -100,6 +100,9 @@ public final class Uploader implements AutoCloseable {
     /** The last position whose next changes the store no longer had. The next listing decides how to go on. */
     private volatile @Nullable Position gap;
 
+    /** The argument of {@link #continueAfter}, until the archive has been listed. */
+    private volatile @Nullable Upload restored;
+
     private volatile long activatedNanos;
 
     /**
@@ -175,6 +178,15 @@ public final class Uploader implements AutoCloseable {
     }
 
     // ---- Coordination
+
+    /**
+     * Lets deltas start before the first listing, which in a large archive can take longer than a shutdown may.
+     *
+     * @param upload the {@linkplain Restore#resumedAt end of the chain} from which this member has just been restored
+     */
+    public void continueAfter(Upload upload) {
+        restored = upload;
+    }
 
     /** Makes this member the uploader. Must be repeated while it remains so, which updates its rank. */
     public void activate() {
@@ -442,6 +454,12 @@ public final class Uploader implements AutoCloseable {
     // ---- Bases and retention
 
     private long maintain() throws IOException {
+        Upload start = restored;
+        if (start != null && active && progress.position() == null) {
+            progress.advance(positionAfter(new Part(start, 0, true)));
+            var _ = progress.onListed(start, 0, now());
+            deltas.wake();
+        }
         boolean again = true;
         while (again && active && !bases.isStopped()) {
             again = inspect();
@@ -480,6 +498,10 @@ public final class Uploader implements AutoCloseable {
             }
         });
         Upload end = chain == null ? null : chain.end();
+        if (chain != null && (before == null || restored != null) && isUnproven(chain.base())) {
+            unprovenBase = chain.base().upload();
+        }
+        restored = null;
         if (before == null) {
             progress.advance(findStart(chain, lastDelta.get(), lineage.history()));
         } else if (atGap) {
@@ -527,15 +549,16 @@ public final class Uploader implements AutoCloseable {
                     ? positionAfter(last)
                     : positionAt(history, head);
         }
-        if (head.digest() != HistoryDigest.NONE
-                && readDigest(chain.base().lastPart()).equals(OptionalInt.of(HistoryDigest.NONE))) {
-            unprovenBase = chain.base().upload();
-        }
         if (last != null && hasChanges(last.upload(), chain.end().to())) {
             requiredIndex = Math.max(requiredIndex, chain.end().to());
             return positionAfter(last);
         }
         return positionAfter(chain.last().lastPart());
+    }
+
+    private boolean isUnproven(Entry base) {
+        return store.published().digest() != HistoryDigest.NONE
+                && readDigest(base.lastPart()).equals(OptionalInt.of(HistoryDigest.NONE));
     }
 
     /** Returns whether an index follows an upload, and this member still has the changes between them. */

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -133,6 +134,21 @@ class BranchTest extends ArchiveFixture {
         assertRestores(resumed, catalog().select(null), RestoreTarget.LATEST);
         assertThat(restore(RestoreTarget.LATEST).verify(directory).written().hash())
                 .isNotNull();
+    }
+
+    @Test
+    void member_that_has_restored_itself_uploads_before_it_has_listed_the_archive() throws IOException {
+        putAndBackUp(member, "1");
+        TestMember resumed = resume("resumed");
+        faults.block("list");
+        Uploader uploader = newUploader(resumed);
+        uploader.continueAfter(catalog().select(null).newest());
+        uploader.activate();
+
+        resumed.put("key", "2");
+
+        assertThat(uploader.flush(Duration.ofSeconds(30))).isTrue();
+        assertRestores(resumed, catalog().select(null), RestoreTarget.LATEST);
     }
 
     /** As after {@code --force-new-cluster} on a member that has missed the last entry. */

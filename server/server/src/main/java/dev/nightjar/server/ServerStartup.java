@@ -7,6 +7,7 @@ package dev.nightjar.server;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.backup.Archive;
 import dev.nightjar.backup.BackupConfig;
+import dev.nightjar.backup.Upload;
 import dev.nightjar.backup.Uploader;
 import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.fs.FileErrors;
@@ -108,6 +109,7 @@ final class ServerStartup {
     private final Deque<Runnable> rollback = new ArrayDeque<>();
     private @Nullable AuditLog auditLog;
     private @Nullable Archive archive;
+    private @Nullable Upload restoredUpload;
 
     ServerStartup(ServerConfig config, Metrics metrics, ServerEnvironment environment, AuditFile.Opener auditOpener) {
         this.config = config;
@@ -254,6 +256,9 @@ final class ServerStartup {
         int partBytes = config.budget().backupPartBytes();
         var source = new Uploader.Source(node.store, node.registries, node.clock::millis, partBytes);
         Uploader uploader = new Uploader(Objects.requireNonNull(config.backup()), archive, source);
+        if (restoredUpload != null) {
+            uploader.continueAfter(restoredUpload);
+        }
         BackupCoordinator backup = new BackupCoordinator(
                 uploader,
                 node.raft,
@@ -278,8 +283,8 @@ final class ServerStartup {
             initializer.bootstrap();
         } else if (backup != null && backup.restoresAtStart() && !Identity.existsIn(member.dataDir())) {
             try (Archive source = Archive.open(backup.url(), backup.keyFile(), backup.oldKeyFiles())) {
-                StartupRestore.run(
-                        backup, source, initializer, environment.clock().millis());
+                restoredUpload = StartupRestore.run(
+                        backup, source, initializer, environment.clock());
             } catch (IOException e) {
                 throw new StartupException("cannot restore the backup: " + FileErrors.describe(e), e);
             }

@@ -4,17 +4,20 @@
  */
 package dev.nightjar.server.backup;
 
+import java.time.InstantSource;
 import dev.nightjar.backup.Archive;
 import dev.nightjar.backup.BackupConfig;
 import dev.nightjar.backup.Branch;
 import dev.nightjar.backup.Catalog;
 import dev.nightjar.backup.Restore;
 import dev.nightjar.backup.RestoreTarget;
+import dev.nightjar.backup.Upload;
 import dev.nightjar.server.node.datadir.MemberInitializer;
 import dev.nightjar.server.node.datadir.StartingPoint;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
 import java.io.IOException;
-import java.time.InstantSource;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -27,24 +30,26 @@ public final class StartupRestore implements Restore.Listener {
     /**
      * Fills an empty data directory, unless the configuration allows an empty archive and that is what it finds.
      *
+     * @return the upload at which the member starts; null if it starts empty
      * @throws IOException if the archive cannot be read, restored or written
      */
-    public static void run(BackupConfig config, Archive archive, MemberInitializer member, InstantSource clock)
+    public static @Nullable Upload run(BackupConfig config, Archive archive, MemberInitializer member, InstantSource clock)
             throws IOException, UnusableFilesException {
         Catalog catalog = Catalog.list(archive);
-        int histories = catalog.branches().size();
-        if (histories > 1) {
+        List<Branch> branches =
+                config.restore() == BackupConfig.Restore.IF_EXISTS ? catalog.branches() : catalog.nonEmptyBranches();
+        if (branches.size() > 1) {
             throw new IOException(
                     config.url()
                             + " holds more than one history; restore one with 'nightjar backup restore --history', and back it up to a new URL");
         }
-        if (config.restore() == BackupConfig.Restore.IF_EXISTS && histories == 0) {
+        if (branches.isEmpty()) {
             LOG.atWarn()
                     .addKeyValue("backup-url", config.url().toString())
                     .log("found no backup to restore; starting empty");
-            return;
+            return null;
         }
-        Restore restore = new Restore(archive, catalog.select(null), RestoreTarget.LATEST, new StartupRestore());
+        Restore restore = new Restore(archive, branches.getFirst(), RestoreTarget.LATEST, new StartupRestore());
         // After the listing, or an upload that the previous server makes meanwhile would look like a wrong clock.
         long nowMillis = clock.millis();
         StartingPoint start = StartingPoint.ofBackupNow(catalog, nowMillis);
@@ -56,6 +61,7 @@ public final class StartupRestore implements Restore.Listener {
                 .addKeyValue("keys", result.written().keys())
                 .addKeyValue("revision", result.written().revision())
                 .log("restored the backup");
+        return restore.resumedAt();
     }
 
     @Override
