@@ -9,6 +9,7 @@ import dev.nightjar.bench.client.ClientRecoveryScenario;
 import dev.nightjar.bench.client.ClientSpeedScenario;
 import dev.nightjar.bench.everyday.EverydayScenario;
 import dev.nightjar.bench.kv.BackupScenario;
+import dev.nightjar.bench.kv.BackupWeekScenario;
 import dev.nightjar.bench.kv.KvScenarios;
 import dev.nightjar.bench.large.LargeStoreScenario;
 import dev.nightjar.bench.recovery.FailoverScenario;
@@ -47,6 +48,7 @@ final class Scenarios {
                 new LargeStoreScenario(),
                 new ReplicaScenario(),
                 new BackupScenario(),
+                new BackupWeekScenario(),
                 new ClientSpeedScenario(),
                 new ClientRecoveryScenario()));
         return all;

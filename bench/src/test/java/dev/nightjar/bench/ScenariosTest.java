@@ -23,6 +23,7 @@ import dev.nightjar.bench.cluster.Member;
 import dev.nightjar.bench.cluster.Target;
 import dev.nightjar.bench.everyday.EverydayScenario;
 import dev.nightjar.bench.kv.BackupScenario;
+import dev.nightjar.bench.kv.BackupWeekScenario;
 import dev.nightjar.bench.large.LargeStoreScenario;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.recovery.StartUpScenario;
@@ -153,15 +154,19 @@ class ScenariosTest {
     }
 
     @Test
-    void backup_scenario_reports_the_cost_and_the_restore() throws IOException, InterruptedException {
+    void backup_scenarios_report_the_cost_and_the_restore() throws IOException, InterruptedException {
         StringWriter output = new StringWriter();
 
-        int failures = runner(output).run(List.of(new BackupScenario()));
+        int failures = runner(output).run(List.of(new BackupScenario(), new BackupWeekScenario()));
 
         assertThat(failures).as(output.toString()).isZero();
         assertThat(Results.read(directory).rows())
                 .extracting(Row::title)
-                .contains("No backup", "Encrypted backup, loss of throughput", "Restore of 1 MB and 1,000 changes");
+                .contains(
+                        "No backup",
+                        "Encrypted backup, loss of throughput",
+                        "Restore of 1 MB and 1,000 changes",
+                        "Verify of 1,100 deltas");
         assertNothingIsLeft();
     }
 

@@ -18,6 +18,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -43,6 +44,7 @@ public final class Member {
     private final Path dataDirectory;
     private final Path log;
 
+    private volatile Map<String, String> environment = Map.of();
     private @Nullable Process process;
     private long startNanos;
     private Duration earlierCpuTime = Duration.ZERO;
@@ -62,6 +64,11 @@ public final class Member {
         this.peerUrl = peerUrl;
         this.dataDirectory = dataDirectory;
         this.log = Path.of(dataDirectory + ".log");
+    }
+
+    /** Sets additional environment variables for later starts and commands. */
+    public void setEnvironment(Map<String, String> variables) {
+        environment = Map.copyOf(variables);
     }
 
     /** Starts the process without waiting for it. The given flags override the member's own, for this start only. */
@@ -93,6 +100,7 @@ public final class Member {
                 .redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()));
         builder.environment().keySet().removeIf(name -> name.startsWith("ETCD_"));
+        builder.environment().putAll(environment);
         return builder.start();
     }
 
