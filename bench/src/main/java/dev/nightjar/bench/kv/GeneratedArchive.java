@@ -6,7 +6,7 @@ package dev.nightjar.bench.kv;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.mvccpb.KeyValue;
-import dev.nightjar.core.mvcc.HistoryDigest;
+import dev.nightjar.core.mvcc.digest.HistoryDigest;
 import dev.nightjar.core.stamp.Author;
 import dev.nightjar.core.stamp.Stamp;
 import java.nio.ByteBuffer;

@@ -4,10 +4,9 @@
  */
 package dev.nightjar.backup;
 
-import java.util.function.ToLongFunction;
 import dev.nightjar.backup.Upload.Part;
 import dev.nightjar.core.cluster.Timeline;
-import dev.nightjar.core.mvcc.RevisionClock;
+import dev.nightjar.core.stamp.RevisionClock;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
@@ -16,6 +15,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;

@@ -6,7 +6,7 @@ package dev.nightjar.backup;
 
 import dev.nightjar.backup.Archive.DamagedFileException;
 import dev.nightjar.core.backup.BackupRecord;
-import dev.nightjar.core.mvcc.HistoryDigest;
+import dev.nightjar.core.mvcc.digest.HistoryDigest;
 import java.io.IOException;
 import java.util.Collection;
 import java.util.HashSet;

@@ -149,7 +149,8 @@ final class ForkDetector {
                     LOG.atError()
                             .addKeyValue("backup-url", archive.url().toString())
                             .addKeyValue("error", error())
-                            .log("the backup has forked; if both sides have changes, a restore needs --history and --backup-restore fails");
+                            .log(
+                                    "the backup has forked; if both sides have changes, a restore needs --history and --backup-restore fails");
                 }
                 return true;
             }

@@ -8,7 +8,7 @@ import dev.nightjar.backup.Archive.Content;
 import dev.nightjar.backup.Archive.DamagedFileException;
 import dev.nightjar.backup.Catalog.Entry;
 import dev.nightjar.core.backup.BackupRecord;
-import dev.nightjar.core.mvcc.HistoryDigest;
+import dev.nightjar.core.mvcc.digest.HistoryDigest;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

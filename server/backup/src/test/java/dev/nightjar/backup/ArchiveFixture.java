@@ -10,7 +10,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.nightjar.api.v1.BackupStatus;
 import dev.nightjar.backup.storage.ArchiveUrl;
 import dev.nightjar.core.mvcc.MvccStore;
-import dev.nightjar.core.mvcc.RevisionClock;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -298,7 +298,12 @@ final class BackupCommand extends Subcommand {
             Restore restore = new Restore(archive, branch, target, this);
             Branch.Chain chain = restore.plan();
             long now = System.currentTimeMillis();
-            StartingPoint start = bump != null ? StartingPoint.ofRestore(bump, now) : snapshot == null ? StartingPoint.ofBackup(catalog, bootstrap.members().size(), now) : StartingPoint.ofBackupNow(catalog, now);
+            StartingPoint start = bump != null
+                    ? StartingPoint.ofRestore(bump, now)
+                    : snapshot == null
+                            ? StartingPoint.ofBackup(
+                                    catalog, bootstrap.members().size(), now)
+                            : StartingPoint.ofBackupNow(catalog, now);
             Path path = snapshot == null ? member.dataDir() : snapshot;
             if (target.revision() == 0
                     && at != null

@@ -292,8 +292,8 @@ class BackupCommandTest {
                 .startsWith("restored 3 keys at revision 4 (")
                 .contains(" into " + data + "; the revision is raised at the first start");
 
-try (NightjarServer server = start(data, Map.of())) {
-long raised = server.compactedRevision();
+        try (NightjarServer server = start(data, Map.of())) {
+            long raised = server.compactedRevision();
             assertServes(server, raised, "a", "b", "c");
             assertThat(raised).isGreaterThanOrEqualTo(1_000_000_000);
             call(server, "Lease/LeaseRevoke", LeaseRevokeRequest.newBuilder().setID(LEASE));

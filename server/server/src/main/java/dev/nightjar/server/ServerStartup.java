@@ -243,7 +243,11 @@ final class ServerStartup {
             try {
                 archive = Archive.openForUploader(backup);
             } catch (IOException e) {
-                throw new StartupException("invalid --backup-key-file" + (backup.oldKeyFiles().isEmpty() ? "" : " or --backup-old-key-files") + ": " + e.getMessage(), e);
+                throw new StartupException(
+                        "invalid --backup-key-file"
+                                + (backup.oldKeyFiles().isEmpty() ? "" : " or --backup-old-key-files") + ": "
+                                + e.getMessage(),
+                        e);
             }
             rollback.push(archive::close);
         }
@@ -283,8 +287,7 @@ final class ServerStartup {
             initializer.bootstrap();
         } else if (backup != null && backup.restoresAtStart() && !Identity.existsIn(member.dataDir())) {
             try (Archive source = Archive.open(backup.url(), backup.keyFile(), backup.oldKeyFiles())) {
-                restoredUpload = StartupRestore.run(
-                        backup, source, initializer, environment.clock());
+                restoredUpload = StartupRestore.run(backup, source, initializer, environment.clock());
             } catch (IOException e) {
                 throw new StartupException("cannot restore the backup: " + FileErrors.describe(e), e);
             }

@@ -5,7 +5,7 @@
 package dev.nightjar.core.backup;
 
 import dev.nightjar.core.lease.LeaseTable;
-import dev.nightjar.core.mvcc.HistoryDigest;
+import dev.nightjar.core.mvcc.digest.HistoryDigest;
 import dev.nightjar.core.mvcc.rows.RowTypes;
 import dev.nightjar.core.stamp.Stamp;
 import java.io.IOException;

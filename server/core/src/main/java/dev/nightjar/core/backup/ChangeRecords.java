@@ -6,9 +6,9 @@ package dev.nightjar.core.backup;
 
 import com.google.protobuf.CodedInputStream;
 import dev.nightjar.core.backup.BackupRecord.Kind;
-import dev.nightjar.core.mvcc.HistoryDigest;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RevisionTimes;
+import dev.nightjar.core.mvcc.digest.HistoryDigest;
 import dev.nightjar.core.mvcc.rows.RowTypes;
 import dev.nightjar.core.stamp.Stamp;
 import dev.nightjar.core.storage.Backlog;

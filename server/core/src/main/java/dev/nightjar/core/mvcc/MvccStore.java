@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.mvcc.digest.HistoryDigest;
 import dev.nightjar.core.mvcc.index.ChangeWord;
 import dev.nightjar.core.mvcc.index.IndexScan;
 import dev.nightjar.core.mvcc.index.KeyIndex;
@@ -21,6 +22,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
@@ -358,6 +360,11 @@ public final class MvccStore implements AutoCloseable {
         return state.published.frame();
     }
 
+    /** Returns the body of a row, or null. It may not be published yet. */
+    public byte @Nullable [] row(int type, byte[] id) {
+        return state.rows.get(type, id);
+    }
+
     /** Returns the history that watchers read. */
     public ChangeSource changes() {
         return changes;
@@ -450,6 +457,18 @@ public final class MvccStore implements AutoCloseable {
                 RowTypes.RAISED_REVISION,
                 new byte[0],
                 ByteBuffer.allocate(Long.BYTES).putLong(revision).array());
+    }
+
+    /** Skips to a higher revision as part of the current batch. The caller must compact the earlier ones. */
+    public void raise(long revision) {
+        putRaisedRevision(revision);
+        writeState.times.onRaise(writeState.batch, revision);
+        writeState.batch.raise(revision);
+    }
+
+    /** Iterates over the rows of all types. */
+    public Iterator<Row> rows() {
+        return writeState.rows.all();
     }
 
     /** Returns all rows of a type, ordered by id unless the type's {@link RowTable} has another order. */

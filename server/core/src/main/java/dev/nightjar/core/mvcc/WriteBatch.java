@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.mvcc;
 
+import dev.nightjar.core.mvcc.digest.HistoryDigest;
 import dev.nightjar.core.mvcc.index.IndexSnapshot;
 import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.stamp.Stamp;

@@ -4,20 +4,20 @@
  */
 package dev.nightjar.core.apply;
 
-import org.junit.jupiter.api.io.TempDir;
-import java.nio.file.Path;
-import java.io.IOException;
-import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.core.mvcc.RevisionClock;
-import dev.nightjar.core.mvcc.InitialState;
-import dev.nightjar.core.mvcc.HistoryDigest;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.PutRequest;
+import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.core.mvcc.digest.HistoryDigest;
+import dev.nightjar.core.stamp.RevisionClock;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Instant;
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.api.Test;
-import static org.assertj.core.api.Assertions.assertThat;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests what the first entry of this release does to a store, and that the store keeps it. */
 final class HistoryStartTest {

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server.backup;
 
-import java.time.InstantSource;
 import dev.nightjar.backup.Archive;
 import dev.nightjar.backup.BackupConfig;
 import dev.nightjar.backup.Branch;
@@ -16,6 +15,7 @@ import dev.nightjar.server.node.datadir.MemberInitializer;
 import dev.nightjar.server.node.datadir.StartingPoint;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
 import java.io.IOException;
+import java.time.InstantSource;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -33,7 +33,8 @@ public final class StartupRestore implements Restore.Listener {
      * @return the upload at which the member starts; null if it starts empty
      * @throws IOException if the archive cannot be read, restored or written
      */
-    public static @Nullable Upload run(BackupConfig config, Archive archive, MemberInitializer member, InstantSource clock)
+    public static @Nullable Upload run(
+            BackupConfig config, Archive archive, MemberInitializer member, InstantSource clock)
             throws IOException, UnusableFilesException {
         Catalog catalog = Catalog.list(archive);
         List<Branch> branches =

@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.api.etcdserverpb.HashKVRequest;
 import dev.nightjar.backup.Branch;
-import dev.nightjar.core.mvcc.RevisionClock;
+import dev.nightjar.core.stamp.RevisionClock;
 import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.ClusterSettings.MemberPorts;

@@ -16,6 +16,7 @@ import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.core.apply.CommandCodec;
 import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.InitialState;
 import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.Caller;
@@ -23,7 +24,6 @@ import dev.nightjar.core.auth.LoginListener;
 import dev.nightjar.core.backup.RestoreSource;
 import dev.nightjar.core.backup.StoreRestore.RestoredState;
 import dev.nightjar.core.lease.LeaseTable;
-import dev.nightjar.core.mvcc.InitialState;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.storage.log.SegmentLog;
 import dev.nightjar.server.node.datadir.FileOwnership.OwnerFile;
@@ -207,8 +207,8 @@ public final class MemberInitializer {
                 }
                 members.forEach(state::addMember);
                 if (start.deferredRaise() != null) {
-InitialState.deferRaise(store, start.deferredRaise());
-}
+                    InitialState.deferRaise(store, start.deferredRaise());
+                }
                 state.commit();
                 if (members.size() > 1) {
                     InitialState.recordDigest(store);

@@ -4,12 +4,11 @@
  */
 package dev.nightjar.server.node.datadir;
 
-import org.jspecify.annotations.Nullable;
-import dev.nightjar.backup.Upload;
 import dev.nightjar.backup.Catalog;
+import dev.nightjar.backup.Upload;
 import dev.nightjar.consensus.jraft.RaftFiles.Origin;
-import dev.nightjar.core.mvcc.RevisionClock;
-import java.util.OptionalLong;
+import dev.nightjar.core.stamp.RevisionClock;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Decides the Raft position, term and revision with which a member begins, for every source of its data.
@@ -37,7 +36,11 @@ import java.util.OptionalLong;
  * @param deferredRaise the clock with which the first log entry raises the revision, if it does
  */
 public record StartingPoint(
-        Origin origin, long minTerm, long revision, long revisionBump, @Nullable RevisionClock deferredRaise) {
+        Origin origin,
+        long minTerm,
+        long revision,
+        long revisionBump,
+        @Nullable RevisionClock deferredRaise) {
     static final StartingPoint NEW_CLUSTER = ofImport(Origin.FIRST);
 
     /** Allows for one election per millisecond. */
@@ -62,15 +65,18 @@ public record StartingPoint(
     public static StartingPoint ofBackup(Catalog archive, int members, long nowMillis) {
         StartingPoint sole = ofBackupNow(archive, nowMillis);
         // The bump compacts the history, of which members that have read different bases have different parts.
-RevisionClock clock = archive.clock(Upload::revision);
-return members == 1 ? new StartingPoint(sole.origin, sole.minTerm, 0, 1, clock) : new StartingPoint(Origin.FIRST, sole.minTerm, 0, 1, clock.rounded());
+        RevisionClock clock = archive.clock(Upload::revision);
+        return members == 1
+                ? new StartingPoint(sole.origin, sole.minTerm, 0, 1, clock)
+                : new StartingPoint(Origin.FIRST, sole.minTerm, 0, 1, clock.rounded());
     }
 
     /** Like {@link #ofBackup} for one member, but raises the revision at once: at start, or to write a snapshot. */
     public static StartingPoint ofBackupNow(Catalog archive, long nowMillis) {
         long revision = archive.clock(Upload::revision).next(nowMillis);
         // The archive records no terms. But each stems from an earlier time or from an index, as this one does.
-        long index = archive.clock(upload -> Math.max(upload.to(), RevisionClock.at(upload.millis() - 1))).next(nowMillis);
+        long index = archive.clock(upload -> Math.max(upload.to(), RevisionClock.at(upload.millis() - 1)))
+                .next(nowMillis);
         return new StartingPoint(new Origin(index, Origin.FIRST.term()), index / REVISIONS_PER_TERM, revision, 0, null);
     }
 

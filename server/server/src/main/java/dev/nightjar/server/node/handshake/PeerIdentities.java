@@ -8,7 +8,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.log.StateFile;
-import dev.nightjar.core.mvcc.HistoryDigest;
+import dev.nightjar.core.mvcc.digest.HistoryDigest;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;

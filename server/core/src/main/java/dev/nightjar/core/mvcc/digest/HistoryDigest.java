@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
+package dev.nightjar.core.mvcc.digest;
 
 import dev.nightjar.core.mvcc.rows.RowTypes;
 import java.nio.ByteBuffer;
@@ -17,7 +17,7 @@ import java.util.zip.CRC32C;
  * change keep different digests through all changes that they share afterwards.
  */
 public final class HistoryDigest {
-    /** The digest before {@link InitialState#start}, and in the data of release 0.3.0. No change alters it. */
+    /** The digest before the first log entry, and in the data of release 0.3.0. No change alters it. */
     public static final int NONE = 0;
 
     /** The part of the auth settings that is backed up: whether authentication is enabled, and the auth revision. */
@@ -65,7 +65,8 @@ public final class HistoryDigest {
         return length + 1;
     }
 
-    static int addRow(int digest, int type, byte[] id, byte[] body, int maxBytes) {
+    /** Adds any row, with at most so many bytes of its body. */
+    public static int addRow(int digest, int type, byte[] id, byte[] body, int maxBytes) {
         return add(
                 add(digest, type, ByteBuffer.wrap(id)),
                 type,
@@ -82,7 +83,7 @@ public final class HistoryDigest {
     }
 
     /** Turns any number into a digest other than {@link #NONE}. */
-    static int of(int value) {
+    public static int of(int value) {
         return value == NONE ? 1 : value;
     }
 }

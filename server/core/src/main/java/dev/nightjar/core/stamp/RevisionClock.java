@@ -2,8 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
-
+package dev.nightjar.core.stamp;
 
 /**
  * Chooses the revision at which a store continues after it was restored from a backup.

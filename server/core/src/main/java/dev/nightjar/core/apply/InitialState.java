@@ -2,10 +2,14 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.core.mvcc;
+package dev.nightjar.core.apply;
 
+import dev.nightjar.core.mvcc.KvHash;
+import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.core.mvcc.digest.HistoryDigest;
 import dev.nightjar.core.mvcc.rows.Row;
 import dev.nightjar.core.mvcc.rows.RowTypes;
+import dev.nightjar.core.stamp.RevisionClock;
 import java.nio.ByteBuffer;
 import java.util.Iterator;
 
@@ -24,7 +28,7 @@ public final class InitialState {
         int sum = HistoryDigest.afterRaise(
                 HistoryDigest.afterRaise(HistoryDigest.of(keys.hash()), keys.revision()), keys.compactedRevision());
         // A sum, because leases have no order. The cluster ID covers the members, and times are only labels.
-        for (Iterator<Row> rows = store.state().rows.all(); rows.hasNext(); ) {
+        for (Iterator<Row> rows = store.rows(); rows.hasNext(); ) {
             Row row = rows.next();
             if (row.type() != RowTypes.MEMBER && row.type() != RowTypes.TIME_JUMP) {
                 sum += HistoryDigest.addRow(1, row.type(), row.id(), row.body(), Integer.MAX_VALUE);
@@ -38,13 +42,15 @@ public final class InitialState {
 
     /** Returns that digest, which later members receive with their first snapshot, or {@link HistoryDigest#NONE}. */
     public static int digest(MvccStore store) {
-        byte[] row = store.state().rows.get(RowTypes.INITIAL_DIGEST, ID);
+        byte[] row = store.row(RowTypes.INITIAL_DIGEST, ID);
         return row == null ? HistoryDigest.NONE : ByteBuffer.wrap(row).getInt();
     }
 
     /** Leaves it to {@link #start} to raise the revision, because members cannot agree on a time before they have a log. */
     public static void deferRaise(MvccStore store, RevisionClock clock) {
-        ByteBuffer body = ByteBuffer.allocate(2 * Long.BYTES).putLong(clock.offset()).putLong(Math.max(clock.highest(), store.currentRevision()));
+        ByteBuffer body = ByteBuffer.allocate(2 * Long.BYTES)
+                .putLong(clock.offset())
+                .putLong(Math.max(clock.highest(), store.currentRevision()));
         store.putRow(RowTypes.PENDING_RAISE, ID, body.array());
     }
 
@@ -55,19 +61,16 @@ public final class InitialState {
      * @param millis its time
      * @return whether the revision was raised; the caller must then compact the earlier ones
      */
-    public static boolean start(MvccStore store, long nonce, long millis) {
+    static boolean start(MvccStore store, long nonce, long millis) {
         store.setDigest(HistoryDigest.of(Long.hashCode(nonce)));
-        StoreState state = store.state();
-        byte[] pending = state.rows.get(RowTypes.PENDING_RAISE, ID);
+        byte[] pending = store.row(RowTypes.PENDING_RAISE, ID);
         if (pending == null) {
             return false;
         }
-ByteBuffer clock = ByteBuffer.wrap(pending);
-long revision = new RevisionClock(clock.getLong(), clock.getLong()).next(millis);
+        ByteBuffer clock = ByteBuffer.wrap(pending);
+        long revision = new RevisionClock(clock.getLong(), clock.getLong()).next(millis);
         store.removeRow(RowTypes.PENDING_RAISE, ID);
-        store.putRaisedRevision(revision);
-        state.times.onRaise(state.batch, revision);
-        state.batch.raise(revision);
+        store.raise(revision);
         return true;
     }
 }
