@@ -70,9 +70,11 @@ import_restored_directory() {
     rm -r data1 wal
     etcdutl snapshot restore backup.db --data-dir=data1 --wal-dir=wal $(member_flags 1) --initial-cluster-token=restored
     start $server
-    (state; ids; counters | grep -v Index) >$server.state
+    (state; ids; counters | grep -vE 'Index|Term') >$server.state
+    counters | sed -n 's/.*Term" : //p' >$server.term
   done
   diff etcd.state nightjar.state
+  [ "$(cat nightjar.term)" -ge "$(cat etcd.term)" ]
 }
 
 killed_import() {

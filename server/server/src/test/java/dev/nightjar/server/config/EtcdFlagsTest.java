@@ -143,6 +143,8 @@ class EtcdFlagsTest {
             "backup-base-interval",
             "backup-retention",
             "backup-key-file",
+            "backup-old-key-files",
+            "backup-shutdown-timeout",
             "backup-restore",
             "auto-disarm-nospace",
             "read-replica",
