@@ -94,6 +94,11 @@ public final class Uploader implements AutoCloseable {
 
     private volatile boolean active;
     private volatile boolean flushing;
+    private volatile boolean probing;
+
+    /** The last report of another active member. */
+    private volatile BackupStatus peer = BackupStatus.getDefaultInstance();
+
     private volatile @Nullable BaseRecords base;
     private volatile long baseProgressNanos;
 
@@ -209,13 +214,16 @@ public final class Uploader implements AutoCloseable {
         return Math.min(Math.max(deltas.failingNanos(), bases.failingNanos()), System.nanoTime() - activatedNanos);
     }
 
-    /** Leaves the backup to another member. A base in progress is finished. */
+    /** Leaves the backup to another member. A base in progress is finished, and so is a flush. */
     public void deactivate() {
-        active = false;
+        if (!flushing) {
+            active = false;
+        }
     }
 
     /** Takes over the progress of the active member, unless this one is active too. */
     public void follow(BackupStatus uploader) {
+        peer = uploader;
         if (!active) {
             progress.follow(uploader, now());
         }
@@ -420,8 +428,10 @@ public final class Uploader implements AutoCloseable {
                     deltas.onSuccess();
                     bytesUntilListing.addAndGet(-content.length);
                 });
-        forks.probe(from.history(), false); // first, so that a shutdown waits for it
+        probing = true; // first, so that a shutdown waits for it
         progress.advance(positionAt(from.history(), end));
+        forks.probe(from.history(), false);
+        probing = false;
         if (!range.isEmpty() && (deltasUntilListing.decrementAndGet() <= 0 || bytesUntilListing.get() <= 0)) {
             bases.wake();
         }
@@ -714,25 +724,34 @@ public final class Uploader implements AutoCloseable {
     // ---- Shutdown
 
     /**
-     * Retries until everything is backed up. Does nothing unless active.
+     * Retries until this member or another has backed up everything. Does nothing unless active.
      *
      * @return false if changes remain after the timeout
      */
     public boolean flush(Duration timeout) {
-        long index = store.appliedIndex();
-        long startNanos = System.nanoTime();
         flushing = true;
+        if (!active) {
+            return true;
+        }
+        FrameInfo last = store.published();
+        long startNanos = System.nanoTime();
         deltas.hurry();
         bases.hurry();
-        while (active && !progress.isBackedUp(index)) {
-            if (System.nanoTime() - startNanos > timeout.toNanos()) {
-                logRemaining();
-                return false;
-            }
+        while ((!isBackedUp(last) || probing) && System.nanoTime() - startNanos < timeout.toNanos()) {
             deltas.wake();
             deltas.pause(TimeUnit.MILLISECONDS.toNanos(10));
         }
-        return true;
+        if (isBackedUp(last)) {
+            return true;
+        }
+        logRemaining();
+        return false;
+    }
+
+    private boolean isBackedUp(FrameInfo state) {
+        BackupStatus other = peer;
+        return progress.isBackedUp(state.appliedIndex())
+                || (other.getCheckedIndex() >= state.appliedIndex() && other.getRevision() >= state.revision());
     }
 
     private void logRemaining() {

@@ -270,6 +270,24 @@ class UploaderTest extends ArchiveFixture {
         assertRestores(RestoreTarget.LATEST);
     }
 
+    @Test
+    void flush_after_a_handover_succeeds_only_when_the_peer_has_uploaded() throws IOException {
+        member.put("key", "1");
+        Uploader uploader = start(member);
+        faults.fail(".*");
+        member.put("key", "2");
+        assertThat(uploader.flush(Duration.ZERO)).isFalse();
+
+        uploader.deactivate();
+        assertThat(uploader.flush(Duration.ZERO)).isFalse();
+        uploader.follow(BackupStatus.newBuilder()
+                .setCheckedIndex(member.store().appliedIndex())
+                .setRevision(member.revision())
+                .build());
+
+        assertThat(uploader.flush(Duration.ZERO)).isTrue();
+    }
+
     /** An empty word stands for no encryption. */
     @ParameterizedTest
     @CsvSource({"old, new, 0", "old, new, 1", "'', new, 1", "old, '', 1"})
