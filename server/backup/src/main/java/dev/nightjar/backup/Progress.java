@@ -52,9 +52,11 @@ final class Progress {
         }
     }
 
-    /** Records that an upload is needed. The earliest time counts until the position advances. */
-    synchronized void markPending(long millis) {
-        pendingMillis = pendingMillis == 0 ? millis : Math.min(pendingMillis, millis);
+    /** Records that an upload is needed after a position, unless that is outdated. The earliest time counts until the position advances. */
+    synchronized void markPending(Position after, long millis) {
+        if (after.equals(position)) {
+            pendingMillis = pendingMillis == 0 ? millis : Math.min(pendingMillis, millis);
+        }
     }
 
     /** Continues at a later position, because the store no longer has the changes before it. */

@@ -330,7 +330,7 @@ public final class Uploader implements AutoCloseable {
         try (ChangeRecords changes =
                 ChangeRecords.open(store, from.checkedIndex(), from.revision(), due ? source.partBytes / 2 : 1)) {
             if (changes == null || !changes.continues(from.digest())) {
-                progress.markPending(now());
+                progress.markPending(from, now());
                 gap = from;
                 bases.wake();
                 throw new IOException((changes == null
@@ -349,7 +349,7 @@ public final class Uploader implements AutoCloseable {
                 return true;
             }
             // A change has a time in the future if the clock has been set back.
-            progress.markPending(range.isEmpty() ? now() : Math.min(range.firstMillis(), now()));
+            progress.markPending(from, range.isEmpty() ? now() : Math.min(range.firstMillis(), now()));
             if (due) {
                 uploadDelta(from, changes);
                 nextDeltaNanos = startNanos + config.interval().toNanos();

@@ -21,4 +21,18 @@ class ProgressTest {
 
         assertThat(progress.status(3).getRevision()).isEqualTo(30);
     }
+
+    @Test
+    void changes_that_another_thread_has_skipped_meanwhile_cause_no_lag() {
+        Progress progress = new Progress(1);
+        Position gap = new Position(1, 10, 10, 10, 0);
+        progress.advance(gap);
+        progress.skip(new Position(1, 30, 30, 30, 0), 2);
+
+        progress.markPending(gap, 3);
+
+        assertThat(progress.onListed(new Upload(1, 1, true, 30, 30, 30, 1, 0, 0), 30, 4))
+                .isTrue();
+        assertThat(progress.status(5).getLagMs()).isZero();
+    }
 }
