@@ -24,8 +24,8 @@ import org.jspecify.annotations.Nullable;
  *   forced cluster                 continues      from clock   kept
  * </pre>
  *
- * <p>No procedure changes an ID: as in etcd, they come from the flags or from the existing directory. Members of
- * different histories or initial states are told apart by their handshake instead. But clients such as Patroni take a
+ * <p>No procedure changes an ID: as in etcd, they come from the flags or from the existing directory. The peer
+ * handshake rejects members with a different history or initial state. But clients such as Patroni take a
  * lower term under the same cluster ID for a stale member, and no file knows the last term of a lost cluster. Each
  * procedure that may lose changes therefore takes its term from the {@link RevisionClock}.
  *
