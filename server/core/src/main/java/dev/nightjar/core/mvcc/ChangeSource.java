@@ -10,6 +10,9 @@ import org.jspecify.annotations.Nullable;
 /** The store's history as the watch engine reads it. Thread-safe, except for {@link #retainHistory}. */
 public interface ChangeSource extends ChangeHistory, PreviousValues {
 
+    /** Returns whether a restore has raised the revision, in order to make the watchers of other histories reload. */
+    boolean isRaised();
+
     /**
      * Like {@link #scan}, but finds the changes of key ranges through the index, so the cost does not depend on writes
      * to other keys. Holds the index's read lock for some tens of microseconds.

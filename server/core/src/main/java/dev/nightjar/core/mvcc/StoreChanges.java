@@ -57,6 +57,13 @@ final class StoreChanges implements ChangeSource {
     }
 
     @Override
+    public boolean isRaised() {
+        try (ReadScope scope = scopes.get()) {
+            return scope.raisedRevision() != 0;
+        }
+    }
+
+    @Override
     public long scanKeys(List<Bounds> ranges, long fromRevision, long toRevision, Visitor visitor) {
         try (ReadScope scope = scopes.get()) {
             KeyIndex index = scope.index();

@@ -170,7 +170,7 @@ public final class WatchStream {
         stream.removeCompactedId(id);
         sink.created(id, published);
         long start = request.startRevision();
-        if (start > 0 && start < compacted) {
+        if (start > 0 && (start < compacted || (compacted > 0 && history.isFromOtherRestore(start)))) {
             stream.addCompactedId(id);
             sink.compacted(id, compacted);
         } else if (!isClosed()) {

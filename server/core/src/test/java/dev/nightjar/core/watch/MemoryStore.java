@@ -33,6 +33,7 @@ public class MemoryStore implements ChangeSource, ChangeSource.RetainedHistory {
     private final NavigableMap<String, StoredValue> live = new TreeMap<>();
     private final NavigableMap<String, Integer> addresses = new TreeMap<>();
 
+    private boolean raised;
     private boolean previousMoved;
     private @Nullable MemoryStore previousMovedTo;
 
@@ -62,6 +63,15 @@ public class MemoryStore implements ChangeSource, ChangeSource.RetainedHistory {
     @Override
     public long compactedRevision() {
         return compacted;
+    }
+
+    @Override
+    public boolean isRaised() {
+        return raised;
+    }
+
+    void markRaised() {
+        raised = true;
     }
 
     /** Executes a transaction at the next revision without publishing it. Returns its changes. */

@@ -87,6 +87,11 @@ final class SequenceStore implements ChangeSource, ChangeSource.RetainedHistory 
 
     /** Always declines, which forces a scan. */
     @Override
+    public boolean isRaised() {
+        return false;
+    }
+
+    @Override
     public long scanKeys(List<Bounds> ranges, long fromRevision, long toRevision, Visitor visitor) {
         return fromRevision < compacted ? -1 : MANY;
     }

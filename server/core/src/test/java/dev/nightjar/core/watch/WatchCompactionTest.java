@@ -41,6 +41,26 @@ class WatchCompactionTest {
     }
 
     @Test
+    void only_a_raised_store_cancels_a_start_that_is_far_ahead_but_reachable() {
+        script.check("""
+                > put a 2
+                > compact 2
+                > s create a start=100000003
+                s 0 created @2
+                """);
+        script.store().markRaised();
+        script.check("""
+                > s create a start=100000003
+                s 1 created @2
+                s 1 canceled @0 compact_revision 2
+                > s create a start=100000002
+                s 2 created @2
+                > s create a start=9223372036854775807
+                s 3 created @2
+                """);
+    }
+
+    @Test
     void id_canceled_by_compaction_can_be_reused_but_is_not_assigned_automatically() {
         script.check("""
                 > put a 2

@@ -22,17 +22,21 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes a cluster through random recovery procedures. Between them a writer changes it, and a watcher and a subscriber
- * resume. Every snapshot and archive stays available to all later steps. Not thread-safe.
+ * Takes a cluster through random recovery procedures. A writer changes and compacts it, also during restarts, and a
+ * watcher and a subscriber resume. Every snapshot and archive stays available to all later steps. Not thread-safe.
  */
 final class RecoverySequence implements AutoCloseable {
-    /** Too small to overtake the clock, which a later restore from another source could not know of. */
-    private static final int MAX_BUMP = 100;
+    /** What the documentation of etcd advises. */
+    private static final long LARGE_BUMP = 1_000_000_000;
+
+    /** A raised store takes a watcher that is further ahead for one of another history. */
+    private static final long MAX_WATCHER_LEAD = 100_000_000;
 
     private final Path directory;
     private final RandomGenerator random;
@@ -164,7 +168,28 @@ final class RecoverySequence implements AutoCloseable {
     private void write(ApiClient api, int changes) {
         for (int i = 0; i < changes; i++) {
             history.states.add(state().write(api, random));
+            if (random.nextInt(12) == 0) {
+                state().compact(api, random.nextBoolean());
+            }
         }
+    }
+
+    /** Starts a writer that retries its requests until the member serves them. The caller must wait for it. */
+    private CompletableFuture<Void> startWriter(LocalMember member) {
+        CompletableFuture<Void> connected = new CompletableFuture<>();
+        Runnable writer = () -> {
+            try (ApiClient api = Restores.connect(member)) {
+                for (int i = 0; i < 10; i++) {
+                    history.states.add(state().write(api, random));
+                    connected.complete(null);
+                }
+            }
+        };
+        CompletableFuture<Void> done = CompletableFuture.runAsync(writer, Thread::startVirtualThread);
+        if (member.isRunning()) {
+            CompletableFuture.anyOf(connected, done).join();
+        }
+        return done;
     }
 
     private void putAndCatchUp(ApiClient api) throws IOException {
@@ -201,8 +226,10 @@ final class RecoverySequence implements AutoCloseable {
 
     private void restart(String name, Consumer<LocalMember> stop) throws StartupException {
         steps.add(name);
+        CompletableFuture<Void> writer = startWriter(pick(members));
         members.forEach(stop);
         start();
+        writer.join();
     }
 
     private void forceNewCluster() throws IOException, StartupException {
@@ -221,7 +248,9 @@ final class RecoverySequence implements AutoCloseable {
         members = List.of(survivor);
         clusters.getLast()
                 .reconfigure(survivor.index(), Map.of("backup-restore", "never", "force-new-cluster", "true"));
+        CompletableFuture<Void> writer = startWriter(survivor);
         start();
+        writer.join();
         clusters.getLast().reconfigure(survivor.index(), Map.of("backup-restore", "never"));
         if (stale) {
             restartWatcher();
@@ -287,7 +316,8 @@ final class RecoverySequence implements AutoCloseable {
         SequenceState restored = findRestored(members.getFirst(), expected);
         long revision = revisionOf(members.getFirst());
         bump.ifPresent(amount -> assertThat(revision).as("revision").isEqualTo(restored.revision + amount));
-        boolean compactsWatcher = revision > restored.revision && revision > watcher.revision() + 1;
+        long lead = watcher.revision() + 1 - revision;
+        boolean compactsWatcher = revision > restored.revision && (lead < 0 || lead > 2 * MAX_WATCHER_LEAD);
         if (bump.isPresent() && !compactsWatcher && !restored.equals(state())) {
             restartWatcher();
         }
@@ -375,7 +405,7 @@ final class RecoverySequence implements AutoCloseable {
     }
 
     private long randomBump() {
-        return random.nextBoolean() ? 0 : random.nextInt(1, MAX_BUMP);
+        return pick(List.of(0L, random.nextLong(1, 100), LARGE_BUMP));
     }
 
     private <T> T pick(List<T> choices) {

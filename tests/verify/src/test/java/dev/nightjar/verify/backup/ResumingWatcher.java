@@ -42,7 +42,7 @@ final class ResumingWatcher {
 
     /** Reads up to a state that a put has reached, and checks the cache at each revision. */
     void catchUp(ApiClient api, SequenceState state) {
-        while (revision < state.revision) {
+        while (revision != state.revision) {
             WatchResponse response = requireNonNull(call).next();
             if (response.getCompactRevision() != 0) {
                 reload(api);
@@ -59,7 +59,6 @@ final class ResumingWatcher {
                 revision = kv.getModRevision();
             }
         }
-        assertThat(revision).as("revision of the watcher").isEqualTo(state.revision);
         assertThat(keys).as("the watcher at revision %d", revision).isEqualTo(state.content.keys());
     }
 }

@@ -13,7 +13,9 @@ import dev.nightjar.api.authpb.UserAddOptions;
 import dev.nightjar.api.etcdserverpb.AuthUserAddRequest;
 import dev.nightjar.api.etcdserverpb.AuthUserDeleteRequest;
 import dev.nightjar.api.etcdserverpb.AuthUserListRequest;
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.api.etcdserverpb.Compare;
+import dev.nightjar.api.etcdserverpb.DefragmentRequest;
 import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
 import dev.nightjar.api.etcdserverpb.LeaseLeasesRequest;
 import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
@@ -135,6 +137,15 @@ final class SequenceState {
             case 3 -> toggleUser(api, "user" + random.nextInt(3));
             default -> put(api, random);
         };
+    }
+
+    /** Compacts the history before this state. A defragmentation also removes it from the files. */
+    void compact(ApiClient api, boolean defragment) {
+        var request = CompactionRequest.newBuilder().setRevision(revision).setPhysical(defragment);
+        change(Status.Code.OUT_OF_RANGE, () -> api.kv().compact(request.build()));
+        if (defragment) {
+            var _ = call(() -> api.maintenance().defragment(DefragmentRequest.getDefaultInstance()));
+        }
     }
 
     private static ByteString key(RandomGenerator random) {

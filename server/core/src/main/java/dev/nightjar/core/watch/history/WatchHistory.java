@@ -33,6 +33,12 @@ public final class WatchHistory implements PreviousValues {
     /** @param compactionRevision later revisions are also in the next retained history, or in the store */
     private record Retained(ChangeSource.RetainedHistory history, long compactionRevision) {}
 
+    /** More revisions than a member that serves is behind its peers. */
+    private static final long MAX_MEMBER_LAG = 100_000_000;
+
+    /** No store gets this far, so a watcher that starts here wants no events. */
+    private static final long UNREACHABLE_REVISION = 1L << 47;
+
     private final ChangeSource store;
     private final EventHistory recent;
     private final Queue<Retained> retained = new LinkedBlockingQueue<>();
@@ -57,6 +63,16 @@ public final class WatchHistory implements PreviousValues {
 
     public long compactedRevision() {
         return store.compactedRevision();
+    }
+
+    /**
+     * Returns whether a start revision stems from an earlier restore that was raised further than this store. Its
+     * watcher would otherwise wait without an error, and miss all changes.
+     */
+    public boolean isFromOtherRestore(long revision) {
+        return revision - store.publishedRevision() > MAX_MEMBER_LAG
+                && revision < UNREACHABLE_REVISION
+                && store.isRaised();
     }
 
     /** Returns whether a revision can no longer be read from any source. */
