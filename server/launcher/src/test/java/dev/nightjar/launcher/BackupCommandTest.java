@@ -18,6 +18,7 @@ import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.PutResponse;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.RangeResponse;
+import dev.nightjar.api.etcdserverpb.ResponseHeader;
 import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.server.NightjarServer;
@@ -537,5 +538,25 @@ class BackupCommandTest {
         assertThat(succeeded(backup("verify"))).contains("restored 3 keys", "restored 1 key");
         assertThat(succeeded(backup("restore", "--data-dir=" + data, "--history=" + histories.getFirst())))
                 .startsWith("restored 3 keys");
+    }
+
+    @Test
+    void term_and_revision_rise_in_the_order_of_the_starts_not_of_the_restores() throws Exception {
+        Path other = directory.resolve("other");
+        succeeded(backup("restore", "--data-dir=" + data));
+        succeeded(backup("restore", "--data-dir=" + other, "--at=3"));
+        ResponseHeader before;
+        try (NightjarServer server = start(other, Map.of())) {
+            before = status(server).getHeader();
+        }
+
+        try (NightjarServer server = start(data, Map.of())) {
+            assertThat(status(server).getRaftTerm()).isGreaterThan(before.getRaftTerm());
+            assertThat(server.compactedRevision()).isGreaterThan(before.getRevision() + 1);
+            before = status(server).getHeader();
+        }
+        try (NightjarServer server = start(data, Map.of())) {
+            assertThat(status(server).getRaftTerm()).isEqualTo(before.getRaftTerm() + 1);
+        }
     }
 }

@@ -278,6 +278,9 @@ final class ServerStartup {
 
     private Bootstrap bootstrap() throws StartupException, BootstrapException, UnusableFilesException {
         ServerConfig.Member member = config.member();
+        // Before an import, which keeps etcd's term.
+        MemberInitializer.raiseTermOfRestore(
+                member.dataDir(), member.walDir(), environment.clock().millis());
         Bootstrapper.importEtcdData(config);
         Bootstrap bootstrap = Bootstrapper.resolve(config);
         BackupConfig backup = config.backup();

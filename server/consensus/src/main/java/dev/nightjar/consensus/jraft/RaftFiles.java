@@ -65,9 +65,7 @@ public final class RaftFiles {
                 .forEach(voter -> meta.addPeers(PeerIds.peerOf(voter).toString()));
         SnapshotFiles.writeMetadata(files, snapshot, meta.build());
 
-        if (!openVote(config).persistTerm(Math.max(minTerm, origin.term()))) {
-            throw new IOException("cannot write the vote file in " + config.snapshotDirectory());
-        }
+        persistTerm(config, openVote(config), Math.max(minTerm, origin.term()));
         try (RaftLog log = openLog(config)) {
             log.reset(origin.index() + 1);
         }
@@ -99,9 +97,7 @@ public final class RaftFiles {
                 return; // the member has never been in contact with the cluster
             }
             long term = Math.max(minTerm, vote.getTerm() + 1);
-            if (!vote.persistTerm(term)) {
-                throw new IOException("cannot write the vote file in " + config.snapshotDirectory());
-            }
+            persistTerm(config, vote, term);
             long nextIndex = log.lastIndex() + 1;
             List<LogRecord> records = new ArrayList<>();
             for (ByteBuffer command : commands) {
@@ -112,6 +108,20 @@ public final class RaftFiles {
             configuration.setPeers(List.of(PeerIds.peerOf(config.self())));
             records.add(LogStorageAdapter.toRecord(configuration));
             log.append(records);
+        }
+    }
+
+    /** Raises a member's current term, unless it is at least {@code minTerm}. */
+    public static void raiseTerm(ConsensusConfig config, long minTerm) throws IOException {
+        VoteStorage vote = openVote(config);
+        if (vote.getTerm() > 0) { // a missing file must stay missing, so that the start reports it
+            persistTerm(config, vote, minTerm);
+        }
+    }
+
+    private static void persistTerm(ConsensusConfig config, VoteStorage vote, long term) throws IOException {
+        if (!vote.persistTerm(term)) {
+            throw new IOException("cannot write the vote file in " + config.snapshotDirectory());
         }
     }
 

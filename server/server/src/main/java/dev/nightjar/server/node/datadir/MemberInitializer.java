@@ -240,6 +240,31 @@ public final class MemberInitializer {
     }
 
     /**
+     * Takes the term of a restored member from the clock again, because another restored store may have served since.
+     * Does nothing once the member has served.
+     *
+     * @param logDirectory {@code --wal-dir}, or null for the default
+     */
+    public static void raiseTermOfRestore(Path dataDir, @Nullable Path logDirectory, long nowMillis)
+            throws UnusableFilesException {
+        try {
+            if (Identity.existsIn(dataDir)
+                    && PeerIdentities.isUnusedRestore(FileSystem.real(), dataDir.resolve(DataDirectory.MEMBER))) {
+                try (DataDirectory directory = DataDirectory.open(dataDir, logDirectory, Identity.read(dataDir))) {
+                    RaftFiles.raiseTerm(soleVoter(directory), StartingPoint.termAt(nowMillis));
+                }
+            }
+        } catch (IOException e) {
+            throw new UnusableFilesException("cannot open the log: " + Corruption.describe(e), e);
+        }
+    }
+
+    private static ConsensusConfig soleVoter(DataDirectory directory) {
+        MemberId self = directory.identity().memberId();
+        return ConsensusConfig.of(self, List.of(self), directory.wal(), directory.snapshots(), System::nanoTime);
+    }
+
+    /**
      * Makes an existing member the only one of its cluster. This replaces the Raft configuration and appends a command
      * that removes the others from the registry. Idempotent.
      *
@@ -258,9 +283,7 @@ public final class MemberInitializer {
                     .addKeyValue("local-member-id", self.toString())
                     .log("forcing restart member");
             RaftFiles.forceNewCluster(
-                    ConsensusConfig.of(self, List.of(self), directory.wal(), directory.snapshots(), System::nanoTime),
-                    StartingPoint.termAt(nowMillis),
-                    List.of(keepOnlyEntry(self)));
+                    soleVoter(directory), StartingPoint.termAt(nowMillis), List.of(keepOnlyEntry(self)));
         } catch (IOException e) {
             throw new UnusableFilesException("cannot open the log: " + e.getMessage(), e);
         }

@@ -27,7 +27,8 @@ import org.jspecify.annotations.Nullable;
  * <p>No procedure changes an ID: as in etcd, they come from the flags or from the existing directory. The peer
  * handshake rejects members with a different history or initial state. But clients such as Patroni take a
  * lower term under the same cluster ID for a stale member, and no file knows the last term of a lost cluster. Each
- * procedure that may lose changes therefore takes its term from the {@link RevisionClock}.
+ * procedure that may lose changes therefore takes its term from the {@link RevisionClock}, and a restore does so again
+ * at its first start.
  *
  * @param origin the entry that stands for the initial state; the same on all members
  * @param minTerm the lower bound of this member's term; members need not agree on it
