@@ -4,6 +4,7 @@
  */
 package dev.nightjar.launcher;
 
+import dev.nightjar.backup.storage.ArchiveUrl;
 import dev.nightjar.cli.Platform;
 import dev.nightjar.cli.Terminal;
 import dev.nightjar.launcher.log.Logging;
@@ -49,7 +50,7 @@ public final class Main {
     /** The check is infrequent because its cost grows with the number of open descriptors. */
     private static final int DESCRIPTOR_CHECK_INTERVAL_SECONDS = 30;
 
-    /** The commands that run parts of the server, of which only errors are logged. */
+    /** The commands that run parts of the server, whose routine messages are not logged. */
     private static final List<String> OFFLINE_COMMANDS = List.of("backup", "snapshot", "store");
 
     private final ServerProcess.Launcher launcher;
@@ -171,7 +172,7 @@ public final class Main {
     private int runSubcommand(List<String> arguments, Map<String, String> environment) {
         if (OFFLINE_COMMANDS.contains(arguments.getFirst())) {
             try {
-                Logging.startOnStderr(LogLevel.ERROR, LogFormat.CONSOLE);
+                Logging.startForCommand(ArchiveUrl.class.getPackageName()); // its warnings say why a command waits
             } catch (IOException e) {
                 reportLogFailure(e);
                 return EXIT_FAILURE;

@@ -20,6 +20,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
@@ -53,6 +54,9 @@ final class S3Store implements ObjectStore {
     private final ReentrantLock creationLock = new ReentrantLock();
     private volatile @Nullable S3Bucket bucket;
     private volatile boolean hasSucceeded;
+
+    /** Whether the last attempt has failed. Concurrent requests share one warning. */
+    private final AtomicBoolean failing = new AtomicBoolean();
 
     @FunctionalInterface
     private interface Attempt<T> {
@@ -247,6 +251,7 @@ final class S3Store implements ObjectStore {
             try {
                 T result = attempt.run();
                 hasSucceeded = true;
+                failing.set(false);
                 return result;
             } catch (TransientException e) {
                 IOException failure = failure(operation, name, e);
@@ -257,7 +262,7 @@ final class S3Store implements ObjectStore {
                     throw failure;
                 }
                 pause(ThreadLocalRandom.current().nextLong(backoff / 2, backoff));
-                if (first) {
+                if (first && !failing.getAndSet(true)) {
                     LOG.atWarn().addKeyValue("error", failure.getMessage()).log("S3 request failed; retrying");
                 }
             } catch (InterruptedIOException e) {

@@ -101,6 +101,17 @@ public final class Logging {
         start(new ServerConfig.Log(level, format, List.of("stderr"), null));
     }
 
+    /** Logs all errors, and the warnings of one package, to standard error. */
+    public static void startForCommand(String packageName) throws IOException {
+        startOnStderr(LogLevel.WARN, ServerConfig.LogFormat.CONSOLE);
+        for (Logger logger : ((LoggerContext) LoggerFactory.getILoggerFactory()).getLoggerList()) {
+            if (Level.WARN.equals(logger.getLevel())) {
+                logger.setLevel(Level.ERROR);
+            }
+        }
+        ((Logger) LoggerFactory.getLogger(packageName)).setLevel(Level.WARN);
+    }
+
     /** Adds a filter to the outputs that {@link #start} has opened. */
     public static void addFilter(Filter<ILoggingEvent> filter) {
         Logger root = (Logger) LoggerFactory.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME);

@@ -174,4 +174,17 @@ class AwsEnvironmentTest {
                         "AWS_SECRET_ACCESS_KEY=secret"))
                 .contains(error);
     }
+
+    @Test
+    void command_says_once_why_it_waits() {
+        failures.set(7);
+
+        assertThat(list(
+                        "AWS_CA_BUNDLE=bundle",
+                        "AWS_ENDPOINT_URL_S3=" + endpoint,
+                        "AWS_ACCESS_KEY_ID=USER",
+                        "AWS_SECRET_ACCESS_KEY=secret"))
+                .containsOnlyOnce("S3 request failed; retrying")
+                .contains("HTTP 503", SUCCESS);
+    }
 }
