@@ -126,12 +126,11 @@ public final class Archive implements AutoCloseable {
         }
     }
 
-    /** Reads the key file, if there is one, but does not access the archive yet. Requests outlast a short outage. */
-    public static Archive open(ArchiveUrl url, @Nullable Path keyFile) throws IOException {
-        return open(url, keyFile, List.of());
-    }
-
-    /** @param oldKeyFiles further keys for reading, among which may be {@link #NO_KEY} */
+    /**
+     * Reads the key file, if there is one, but does not access the archive yet. Requests outlast a short outage.
+     *
+     * @param oldKeyFiles further keys for reading, among which may be {@link #NO_KEY}
+     */
     public static Archive open(ArchiveUrl url, @Nullable Path keyFile, List<String> oldKeyFiles) throws IOException {
         return new Archive(url, url.open(RETRY_TIME), keyFile, oldKeyFiles);
     }

@@ -168,7 +168,7 @@ public final class ArchiveLog {
 
         void flush() throws IOException {
             while (!batch.isEmpty()) {
-                PreviousValues values = new PreviousValues(batch, maxBatchBytes);
+                PreviousValueSearch values = new PreviousValueSearch(batch, maxBatchBytes);
                 new ReverseScan(archive, branch, damage, batch.getFirst().revision, values)
                         .visitChain(batch.getLast().revision);
                 for (int i = 0; i < values.count(); i++) {

@@ -123,7 +123,7 @@ final class BackupRound implements AutoCloseable {
         this.cluster = cluster;
         this.store = store;
         this.scratchDirectory = scratchDirectory;
-        archive = Archive.open(store.url(), keyFile);
+        archive = Archive.open(store.url(), keyFile, List.of());
         random = Seeds.generator(seed, 0);
         workload = new BackupWorkload(cluster, model, Seeds.generator(seed, 1));
     }

@@ -69,7 +69,7 @@ class ContinuousBackupTest {
 
     /** Returns the last revision of each period that can be restored. */
     private List<Long> periods() throws IOException {
-        try (Archive files = Archive.open(ArchiveUrl.parse(archive().toUri().toString()), null)) {
+        try (Archive files = Archive.open(ArchiveUrl.parse(archive().toUri().toString()), null, List.of())) {
             return Catalog.list(files).select(null).periods().stream()
                     .map(period -> period.end().revision())
                     .toList();

@@ -90,7 +90,7 @@ class RestoredMembersTest {
                         "--backup-url=" + s3.url("sole").replace(s3.address(), relay.endpoint()),
                         "--backup-interval=200ms",
                         "--backup-base-interval=20s");
-                Archive archive = Archive.open(ArchiveUrl.parse(s3.url("sole")), null)) {
+                Archive archive = Archive.open(ArchiveUrl.parse(s3.url("sole")), null, List.of())) {
             server.launchWith("--backup-restore=if-exists");
             server.output().await(ServerUnderTest.READY, TIMEOUT);
             long lease;

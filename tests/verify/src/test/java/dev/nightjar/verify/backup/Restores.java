@@ -87,7 +87,7 @@ final class Restores {
 
     /** Returns the branches of an archive, the one with the newest change last. */
     static List<Branch> branches(Path archive) {
-        try (Archive files = Archive.open(ArchiveUrl.parse(url(archive)), null)) {
+        try (Archive files = Archive.open(ArchiveUrl.parse(url(archive)), null, List.of())) {
             return Files.exists(archive) ? Catalog.list(files).branches() : List.of();
         } catch (IOException e) {
             throw new UncheckedIOException(e);

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * Finds the values that some changes have replaced, in a scan that passes these changes. It leaves out the oldest
  * changes if the values exceed a size, or the scan ends before them. Not thread-safe.
  */
-final class PreviousValues implements ReverseScan.Visitor {
+final class PreviousValueSearch implements ReverseScan.Visitor {
     private final List<Change> changes;
 
     // These two refer to a change by its index.
@@ -29,7 +29,7 @@ final class PreviousValues implements ReverseScan.Visitor {
     private int wanted;
 
     /** @param changes newest first, and at least one */
-    PreviousValues(List<Change> changes, long maxBytes) {
+    PreviousValueSearch(List<Change> changes, long maxBytes) {
         this.changes = changes;
         this.freeBytes = maxBytes;
         this.wanted = changes.size();
