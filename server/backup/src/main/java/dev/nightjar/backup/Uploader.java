@@ -215,7 +215,7 @@ public final class Uploader implements AutoCloseable {
     }
 
     /** Leaves the backup to another member. A base in progress is finished, and so is a flush. */
-    public void deactivate() {
+    public synchronized void deactivate() {
         if (!flushing) {
             active = false;
         }
@@ -723,6 +723,12 @@ public final class Uploader implements AutoCloseable {
 
     // ---- Shutdown
 
+    /** Like {@link #activate}, but a concurrent {@link #deactivate} cannot undo it. */
+    public synchronized void activateForFlush() {
+        flushing = true;
+        activate();
+    }
+
     /**
      * Retries until this member or another has backed up everything. Does nothing unless active.
      *
@@ -735,6 +741,7 @@ public final class Uploader implements AutoCloseable {
         }
         FrameInfo last = store.published();
         long startNanos = System.nanoTime();
+        archive.store().hurry();
         deltas.hurry();
         bases.hurry();
         while ((!isBackedUp(last) || probing) && System.nanoTime() - startNanos < timeout.toNanos()) {

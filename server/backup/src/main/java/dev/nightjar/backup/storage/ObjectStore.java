@@ -43,6 +43,9 @@ public interface ObjectStore extends AutoCloseable {
     /** Deletes a file, if it exists. */
     void delete(String name) throws IOException;
 
+    /** Signals that a shutdown leaves no time to wait for the timeout of a request, also of one in progress. */
+    default void hurry() {}
+
     @Override
     void close();
 }

@@ -14,12 +14,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletionService;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.FutureTask;
+import java.util.concurrent.ExecutorCompletionService;
+import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
@@ -45,6 +46,9 @@ final class S3Store implements ObjectStore {
     /** Limits retries until the first success, because the endpoint may be mistyped. */
     private static final Duration MAX_INITIAL_RETRY_TIME = Duration.ofSeconds(15);
 
+    /** Allows for three attempts within the default shutdown timeout. */
+    private static final Duration HEDGE_DELAY = Duration.ofSeconds(3);
+
     private static final long MIN_BACKOFF_MILLIS = 100;
     private static final long MAX_BACKOFF_MILLIS = 3_000;
 
@@ -54,6 +58,7 @@ final class S3Store implements ObjectStore {
     private final ReentrantLock creationLock = new ReentrantLock();
     private volatile @Nullable S3Bucket bucket;
     private volatile boolean hasSucceeded;
+    private volatile boolean hurried;
 
     /** Whether the last attempt has failed. Concurrent requests share one warning. */
     private final AtomicBoolean failing = new AtomicBoolean();
@@ -100,7 +105,7 @@ final class S3Store implements ObjectStore {
         };
         retry("upload", name, () -> {
             lastProgress.set(System.nanoTime());
-            return call(request, () -> lastProgress.get() + WRITE_TIMEOUT.toNanos() - System.nanoTime());
+            return call(request, lastProgress::get, WRITE_TIMEOUT.toNanos());
         });
     }
 
@@ -218,6 +223,11 @@ final class S3Store implements ObjectStore {
     }
 
     @Override
+    public void hurry() {
+        hurried = true;
+    }
+
+    @Override
     public void close() {
         closed.countDown();
         S3Bucket current = bucket;
@@ -282,21 +292,31 @@ final class S3Store implements ObjectStore {
         }
     }
 
-    private static <T> T call(Callable<T> request) throws IOException {
-        return call(request, () -> Long.MAX_VALUE);
+    private <T> T call(Callable<T> request) throws IOException {
+        long startNanos = System.nanoTime();
+        return call(request, () -> startNanos, Long.MAX_VALUE);
     }
 
-    private static <T> T call(Callable<T> request, LongSupplier remainingNanos) throws IOException {
-        FutureTask<T> task = new FutureTask<>(request);
-        Thread.ofVirtual().name("backup-s3").start(task);
+    /** In a hurry, a silent request is hedged. It is not replaced, because the store may just be slow. */
+    private <T> T call(Callable<T> request, LongSupplier lastProgressNanos, long timeoutNanos) throws IOException {
+        CompletionService<T> attempts =
+                new ExecutorCompletionService<>(Thread.ofVirtual().name("backup-s3")::start);
+        List<Future<T>> started = new ArrayList<>(List.of(attempts.submit(request)));
+        long hedgeNanos = HEDGE_DELAY.toNanos();
         try {
             while (true) {
-                try {
-                    return task.get(remainingNanos.getAsLong(), TimeUnit.NANOSECONDS);
-                } catch (TimeoutException e) {
-                    if (remainingNanos.getAsLong() <= 0) {
-                        throw new TransientException("no progress for " + WRITE_TIMEOUT.toSeconds() + " seconds");
-                    }
+                Future<T> first = attempts.poll(1, TimeUnit.SECONDS);
+                if (first != null) {
+                    return first.get();
+                }
+                long silentNanos = System.nanoTime() - lastProgressNanos.getAsLong();
+                if (silentNanos >= timeoutNanos) {
+                    throw new TransientException(
+                            "no progress for " + TimeUnit.NANOSECONDS.toSeconds(timeoutNanos) + " seconds");
+                }
+                if (hurried && silentNanos >= hedgeNanos) {
+                    started.add(attempts.submit(request));
+                    hedgeNanos *= 2;
                 }
             }
         } catch (ExecutionException e) {
@@ -312,7 +332,7 @@ final class S3Store implements ObjectStore {
             Thread.currentThread().interrupt();
             throw new InterruptedIOException("interrupted during an S3 request");
         } finally {
-            task.cancel(true);
+            started.forEach(attempt -> attempt.cancel(true));
         }
     }
 

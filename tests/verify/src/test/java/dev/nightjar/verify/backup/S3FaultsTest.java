@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.backup.storage.ArchiveUrl;
 import dev.nightjar.backup.storage.ObjectStore;
+import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.S3Server;
 import java.io.IOException;
 import java.io.InputStream;
@@ -55,6 +56,7 @@ class S3FaultsTest {
         UNAVAILABLE,
         THROTTLED,
         STALLED,
+        SILENT,
         RANGE_IGNORED,
         FORBIDDEN
     }
@@ -93,7 +95,7 @@ class S3FaultsTest {
         String half = intact.substring(0, (body + intact.length()) / 2);
         String response = switch (fault) {
             case NONE -> intact;
-            case DROPPED -> "";
+            case DROPPED, SILENT -> "";
             case CUT_STATUS -> "HTTP/1.1 20";
             case CUT_HEADERS -> intact.substring(0, intact.indexOf("Content-Length"));
             case CUT_BEFORE_LENGTH -> intact.replaceFirst("(?s)(Content-Length: ).*", "$1");
@@ -107,7 +109,7 @@ class S3FaultsTest {
         };
         socket.setSoLinger(fault == Fault.RESET, 0);
         RawHttpServer.write(socket, response);
-        if (fault == Fault.STALLED) {
+        if (fault == Fault.STALLED || fault == Fault.SILENT) {
             var _ = socket.getInputStream().read();
         }
     }
@@ -136,6 +138,25 @@ class S3FaultsTest {
 
             assertThat(ObjectStoreContract.list(store)).containsOnlyKeys("file0", "file1");
             assertThat(download.get()).isEqualTo(CONTENT);
+        }
+    }
+
+    @Test
+    void silent_requests_are_sent_again_before_their_timeout_once_the_store_hurries() throws Exception {
+        faults.addAll(List.of(Fault.SILENT, Fault.SILENT));
+        try (ObjectStore once = url.open();
+                var threads = Executors.newCachedThreadPool()) {
+            var listing = threads.submit(() -> once.children("", ""));
+            var upload = threads.submit(() -> {
+                once.put("file", new byte[1]);
+                return true;
+            });
+            Await.until("both requests", Duration.ofMinutes(1), faults::isEmpty);
+
+            once.hurry();
+
+            assertThat(listing.get()).containsExactly("file0", "file1");
+            assertThat(upload.get()).isTrue();
         }
     }
 
