@@ -156,10 +156,18 @@ public final class BackupCoordinator {
 
     /** See {@link Uploader#flush}. */
     public boolean flush(Duration timeout) {
-        if (raft.status().isLeader()) {
-            uploader.activate(); // the uploader may have stopped since the last election
+        // The uploader may have stopped since the last election.
+        if (raft.status().isLeader() || (started && !hasUploader())) {
+            uploader.activateForFlush();
         }
         return uploader.flush(timeout);
+    }
+
+    private boolean hasUploader() {
+        String url = status().getUrl();
+        return collector.queryAll().join().values().stream()
+                .map(MemberStatus::getBackup)
+                .anyMatch(backup -> backup.getUploading() && backup.getUrl().equals(url));
     }
 
     /** Must be called before the node is closed. */

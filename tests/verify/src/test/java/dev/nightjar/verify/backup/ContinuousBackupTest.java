@@ -114,6 +114,23 @@ class ContinuousBackupTest {
     }
 
     @Test
+    void follower_that_stops_uploads_what_a_dead_leader_has_left() throws Exception {
+        ClusterSettings settings = ClusterSettings.of(3)
+                .with("backup-url", archive().toUri().toString())
+                .with("backup-interval", "1h");
+        try (LocalCluster cluster = LocalCluster.start(settings)) {
+            LocalMember leader = cluster.member(cluster.leader());
+            LocalMember follower = cluster.member((leader.index() + 1) % 3);
+            long last = putUntilPending(follower);
+
+            leader.kill();
+            follower.stop();
+
+            assertThat(periods()).endsWith(last);
+        }
+    }
+
+    @Test
     void graceful_stop_outlasts_an_outage_of_the_archive() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(
                         settings().with("backup-interval", "1h").with("backup-shutdown-timeout", "1m"));

@@ -95,7 +95,8 @@ public final class MemberStatusCollector {
         return round.copy();
     }
 
-    private CompletableFuture<Map<MemberId, MemberStatus>> queryAll() {
+    /** Like {@link #collect}, but always starts a new round. */
+    public CompletableFuture<Map<MemberId, MemberStatus>> queryAll() {
         Map<MemberId, MemberStatus> statuses = new ConcurrentHashMap<>();
         statuses.put(self, status());
         CompletableFuture<?>[] responses = members.get().stream()
