@@ -15,18 +15,28 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** Appends to the file that a path names at the time of each write. Not thread-safe. */
 final class LogFile extends OutputStream {
+    /** logrotate creates the new file as root, and only then gives it to its owner. */
+    static final long REOPEN_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
+
     private final Path path;
+    private final LongSupplier nanoClock;
     private OutputStream out;
 
     /** Null on Windows, where the open file cannot be renamed or deleted. */
     private @Nullable Object fileKey;
 
-    LogFile(Path path) throws IOException {
+    /** Since when the new file cannot be opened, so that lines still go to the rotated one. */
+    private @Nullable Long failingSinceNanos;
+
+    LogFile(Path path, LongSupplier nanoClock) throws IOException {
         this.path = path;
+        this.nanoClock = nanoClock;
         // In this order, a rotation in between is noticed by the next write.
         fileKey = createAndIdentify(path);
         out = open(path);
@@ -67,6 +77,20 @@ final class LogFile extends OutputStream {
 
     @Override
     public void write(byte[] bytes, int offset, int length) throws IOException {
+        try {
+            reopenIfRotated();
+            failingSinceNanos = null;
+        } catch (IOException e) {
+            if (failingSinceNanos == null) {
+                failingSinceNanos = nanoClock.getAsLong();
+            } else if (nanoClock.getAsLong() - failingSinceNanos > REOPEN_TIMEOUT_NANOS) {
+                throw e;
+            }
+        }
+        out.write(bytes, offset, length);
+    }
+
+    private void reopenIfRotated() throws IOException {
         Object current = createAndIdentify(path);
         if (!Objects.equals(current, fileKey)) {
             OutputStream rotated = out;
@@ -74,7 +98,6 @@ final class LogFile extends OutputStream {
             fileKey = current;
             rotated.close();
         }
-        out.write(bytes, offset, length);
     }
 
     @Override

@@ -39,7 +39,7 @@ public final class OwnerOnlyFiles {
      * next write opens the path again.
      */
     public static OutputStream openLog(Path path) throws IOException {
-        return new LogFile(path);
+        return new LogFile(path, System::nanoTime);
     }
 
     /** Like {@link Files#createFile}. */
