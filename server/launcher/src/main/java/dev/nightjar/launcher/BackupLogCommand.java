@@ -20,6 +20,8 @@ import dev.nightjar.cli.log.ValueDiff;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -81,8 +83,8 @@ final class BackupLogCommand extends BackupCommand.ArchiveCommand {
         if (query.until().isAfter(branch.newest())) {
             err.println("Note: the backup ends at " + branch.newest().describe() + ".");
         }
-        try {
-            new ArchiveLog(archive, branch, new Rows()).list(query);
+        try (Rows rows = new Rows()) {
+            new ArchiveLog(archive, branch, rows).list(query);
         } catch (UncheckedIOException e) {
             throw new IOException(e.getMessage(), e);
         }
@@ -112,18 +114,48 @@ final class BackupLogCommand extends BackupCommand.ArchiveCommand {
         }
     }
 
-    private final class Rows implements ArchiveLog.Listener {
+    private record Row(KeyChange change, @Nullable ValueDiff values) {}
+
+    /** Restores the order within each revision, which is read backwards. A very large one is printed in chunks. */
+    private final class Rows implements ArchiveLog.Listener, AutoCloseable {
+        private static final int MAX_CHUNK_BYTES = 16 << 20;
+        private static final int ROW_OVERHEAD_BYTES = 200;
+
+        private final List<Row> chunk = new ArrayList<>();
+        private long chunkBytes;
         private final LogPrinter printer =
                 new LogPrinter(out::println, BackupLogCommand.this::flush, format == Format.JSON);
 
         @Override
         public void onChange(ArchiveLog.Change change, @Nullable ByteString previous) {
-            printer.add(convert(change), selection.diff() ? new ValueDiff(previous, change.value()) : null);
+            if (chunkBytes > MAX_CHUNK_BYTES
+                    || (!chunk.isEmpty() && chunk.getLast().change.revision() != change.revision())) {
+                printChunk();
+            }
+            chunk.add(new Row(convert(change), selection.diff() ? new ValueDiff(previous, change.value()) : null));
+            chunkBytes += ROW_OVERHEAD_BYTES + change.key().size();
+            if (selection.diff()) {
+                chunkBytes += change.value().size() + (previous == null ? 0 : previous.size());
+            }
+        }
+
+        private void printChunk() {
+            while (!chunk.isEmpty()) {
+                Row row = chunk.removeLast();
+                printer.add(row.change, row.values);
+            }
+            chunkBytes = 0;
             printer.flush();
         }
 
         @Override
+        public void close() {
+            printChunk();
+        }
+
+        @Override
         public void onRevisionEnd() {
+            printChunk();
             printer.endRow();
             printer.flush();
         }

@@ -12,6 +12,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import com.google.protobuf.MessageLite;
+import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
 import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.api.etcdserverpb.PutRequest;
@@ -263,6 +264,20 @@ class BackupCommandTest {
         assertThat(row).startsWith("4").endsWith("local", "put", "c");
         assertThat(succeeded(backup("restore", "--at=" + row[1], "--data-dir=" + data)))
                 .contains(" at revision 3 ");
+    }
+
+    @Test
+    void log_lists_the_changes_of_one_revision_in_their_order() throws Exception {
+        try (NightjarServer server = start(data, backupFlags(archive, "always"))) {
+            call(
+                    server,
+                    "KV/DeleteRange",
+                    DeleteRangeRequest.newBuilder().setKey(copyFromUtf8("a")).setRangeEnd(copyFromUtf8("z")));
+        }
+
+        assertThat(succeeded(backup("log", "--diff")))
+                .containsSubsequence("deleted a", "deleted b", "deleted c", "put c", "put b", "put a");
+        assertThat(succeeded(backup("log", "--limit=1", "-w", "json"))).containsSubsequence("YQ==", "Yg==", "Yw==");
     }
 
     @Test
