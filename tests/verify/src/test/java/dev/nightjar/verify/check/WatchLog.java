@@ -85,6 +85,11 @@ public final class WatchLog {
         return Math.max(lastDeliveredRevision, startRevision() - 1);
     }
 
+    /** Like {@link #lastKnownRevision}, but does not rely on the created response. */
+    long lastDeliveredRevision() {
+        return lastDeliveredRevision;
+    }
+
     /** Returns whether a canceled response was received. */
     public boolean isCanceled() {
         return canceled;

@@ -138,7 +138,8 @@ interface WatchRule {
             if (!exactStart && log.request().getStartRevision() == 0 && !actual.isEmpty()) {
                 start = Math.min(start, actual.getFirst().getKv().getModRevision());
             }
-            List<Event> expected = history.between(start, log.lastKnownRevision(), log.eventFilter());
+            List<Event> expected =
+                    history.between(start, Math.max(start - 1, log.lastDeliveredRevision()), log.eventFilter());
             for (int i = 0; i < Math.max(expected.size(), actual.size()); i++) {
                 if (i >= actual.size()) {
                     return List.of("missing at the end: " + WireText.of(expected.get(i)));
