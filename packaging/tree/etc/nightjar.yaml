@@ -23,8 +23,8 @@ quota-backend-bytes: 0
 
 # For a continuous backup to an S3 bucket, set:
 # backup-url: s3://bucket/prefix
-# For a directory, run `install -d -o nightjar -g nightjar -m 700 /mnt/backup` and set the following. Another path must
-# be added to ReadWritePaths= of the systemd unit.
+# For a volume, mount it, run `install -d -o nightjar -g nightjar -m 700 /mnt/backup` and set the following. Another
+# path must be added to ReadWritePaths= of the systemd unit.
 # backup-url: file:///mnt/backup
 
 # To enable TLS, use https in the client URLs and set:

@@ -24,7 +24,7 @@ public final class FileErrors {
             "the storage quota was exceeded"); // ERROR_DISK_QUOTA_EXCEEDED
 
     private static final String READ_ONLY_ADVICE =
-            "; mount it writable, or under systemd create the directory and add it to ReadWritePaths= of the unit";
+            "; mount it writable, or under systemd create the directory, list it in ReadWritePaths= and restart";
 
     private FileErrors() {}
 
