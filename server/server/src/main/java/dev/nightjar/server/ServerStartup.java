@@ -278,7 +278,6 @@ final class ServerStartup {
 
     private Bootstrap bootstrap() throws StartupException, BootstrapException, UnusableFilesException {
         ServerConfig.Member member = config.member();
-        // Before an import, which keeps etcd's term.
         MemberInitializer.raiseTermOfRestore(
                 member.dataDir(), member.walDir(), environment.clock().millis());
         Bootstrapper.importEtcdData(config);

@@ -39,6 +39,7 @@ import org.slf4j.LoggerFactory;
  *   LOCK      locked while a process uses the directory
  *   format    the layout version, cluster ID and member ID
  *   owner     ties the log, store and snapshots to this directory, see {@link FileOwnership}
+ *   restored  exists from a restore until the first start
  *   peers     the runs of this member and its peers, see {@link PeerIdentities}
  *   founding  a marker that exists during {@link MemberInitializer#bootstrap}
  * </pre>
@@ -60,6 +61,7 @@ public final class DataDirectory implements AutoCloseable {
     static final String SNAP = "snap";
     static final String RESERVE = "reserve";
     static final String BOOTSTRAP_MARKER = "founding";
+    static final String RESTORE_MARKER = "restored";
     static final String MEMBER = "member";
     static final List<String> SUBDIRECTORIES = List.of(WAL, STORE, SNAP);
 

@@ -34,6 +34,7 @@ enum DirectoryKind {
             DataDirectory.SNAP,
             DataDirectory.RESERVE,
             DataDirectory.BOOTSTRAP_MARKER,
+            DataDirectory.RESTORE_MARKER,
             EtcdImport.MARKER);
 
     boolean owns(String name) {

@@ -142,6 +142,9 @@ public final class MemberInitializer {
             FileOwnership.requireUnused(root, logDirectory);
             needsCleanup = true; // not earlier: files that exist before this point are not ours to delete
             Restored restored = writeInitialState(backup, start);
+            if (start.minTerm() > 0) {
+                OwnerOnlyFiles.createFile(root.resolve(DataDirectory.RESTORE_MARKER));
+            }
             Placeholders.write(root, wal());
             DataDirectory.writeFormat(root, identity);
             needsCleanup = false;
@@ -241,21 +244,21 @@ public final class MemberInitializer {
 
     /**
      * Takes the term of a restored member from the clock again, because another restored store may have served since.
-     * Does nothing once the member has served.
+     * Does nothing after the first start.
      *
      * @param logDirectory {@code --wal-dir}, or null for the default
      */
     public static void raiseTermOfRestore(Path dataDir, @Nullable Path logDirectory, long nowMillis)
             throws UnusableFilesException {
-        try {
-            if (Identity.existsIn(dataDir)
-                    && PeerIdentities.isUnusedRestore(FileSystem.real(), dataDir.resolve(DataDirectory.MEMBER))) {
-                try (DataDirectory directory = DataDirectory.open(dataDir, logDirectory, Identity.read(dataDir))) {
-                    RaftFiles.raiseTerm(soleVoter(directory), StartingPoint.termAt(nowMillis));
-                }
-            }
+        Path marker = dataDir.resolve(DataDirectory.MEMBER, DataDirectory.RESTORE_MARKER);
+        if (!Files.exists(marker) || !Identity.existsIn(dataDir)) {
+            return;
+        }
+        try (DataDirectory directory = DataDirectory.open(dataDir, logDirectory, Identity.read(dataDir))) {
+            RaftFiles.raiseTerm(soleVoter(directory), StartingPoint.termAt(nowMillis));
+            Files.delete(marker);
         } catch (IOException e) {
-            throw new UnusableFilesException("cannot open the log: " + Corruption.describe(e), e);
+            throw UnusableFilesException.of(dataDir, e);
         }
     }
 
@@ -305,6 +308,7 @@ public final class MemberInitializer {
         guard.requireInPlace();
         Files.deleteIfExists(root.resolve(DataDirectory.FORMAT_FILE));
         Files.deleteIfExists(root.resolve(PeerIdentities.NAME));
+        Files.deleteIfExists(root.resolve(DataDirectory.RESTORE_MARKER));
         OwnerFile owner = OwnerFile.read(root);
         OwnerFile logOwner = OwnerFile.read(wal());
         if (owner != null && logOwner != null && logOwner.isSameOwner(owner)) {

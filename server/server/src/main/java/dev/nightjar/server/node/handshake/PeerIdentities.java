@@ -113,19 +113,6 @@ public final class PeerIdentities implements AutoCloseable {
         identities.file.write(identities.encode());
     }
 
-    /** Returns whether a directory was created by a restore, and its member has not applied a command since. */
-    public static boolean isUnusedRestore(FileSystem files, Path directory) throws IOException {
-        PeerIdentities identities = new PeerIdentities(files, directory, 0);
-        byte[] content = identities.file.read();
-        if (content == null) {
-            return false;
-        }
-        synchronized (identities) {
-            identities.decode(ByteBuffer.wrap(content));
-            return identities.restored && !identities.joined && identities.terms.isEmpty();
-        }
-    }
-
     /**
      * Reads the file and records a new run.
      *
