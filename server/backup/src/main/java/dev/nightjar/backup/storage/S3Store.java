@@ -46,7 +46,7 @@ final class S3Store implements ObjectStore {
     /** Limits retries until the first success, because the endpoint may be mistyped. */
     private static final Duration MAX_INITIAL_RETRY_TIME = Duration.ofSeconds(15);
 
-    /** Allows for three attempts within the default shutdown timeout. */
+    /** Grows with each attempt. Allows for three within the default shutdown timeout. */
     private static final Duration HEDGE_DELAY = Duration.ofSeconds(3);
 
     private static final long MIN_BACKOFF_MILLIS = 100;
@@ -302,11 +302,12 @@ final class S3Store implements ObjectStore {
         CompletionService<T> attempts =
                 new ExecutorCompletionService<>(Thread.ofVirtual().name("backup-s3")::start);
         List<Future<T>> started = new ArrayList<>(List.of(attempts.submit(request)));
-        long hedgeNanos = HEDGE_DELAY.toNanos();
+        long hedgedNanos = System.nanoTime();
+        int failures = 0;
         try {
             while (true) {
                 Future<T> first = attempts.poll(1, TimeUnit.SECONDS);
-                if (first != null) {
+                if (first != null && (first.state() == Future.State.SUCCESS || ++failures == started.size())) {
                     return first.get();
                 }
                 long silentNanos = System.nanoTime() - lastProgressNanos.getAsLong();
@@ -314,9 +315,10 @@ final class S3Store implements ObjectStore {
                     throw new TransientException(
                             "no progress for " + TimeUnit.NANOSECONDS.toSeconds(timeoutNanos) + " seconds");
                 }
-                if (hurried && silentNanos >= hedgeNanos) {
+                long delayNanos = started.size() * HEDGE_DELAY.toNanos();
+                if (hurried && Math.min(silentNanos, System.nanoTime() - hedgedNanos) >= delayNanos) {
                     started.add(attempts.submit(request));
-                    hedgeNanos *= 2;
+                    hedgedNanos = System.nanoTime();
                 }
             }
         } catch (ExecutionException e) {

@@ -20,7 +20,10 @@ import dev.nightjar.server.node.membership.MemberStatusCollector;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -156,18 +159,26 @@ public final class BackupCoordinator {
 
     /** See {@link Uploader#flush}. */
     public boolean flush(Duration timeout) {
+        long startNanos = System.nanoTime();
         // The uploader may have stopped since the last election.
-        if (raft.status().isLeader() || (started && !hasUploader())) {
+        if (raft.status().isLeader() || (started && !hasUploader(timeout.dividedBy(2)))) {
             uploader.activateForFlush();
         }
-        return uploader.flush(timeout);
+        return uploader.flush(timeout.minusNanos(System.nanoTime() - startNanos));
     }
 
-    private boolean hasUploader() {
+    private boolean hasUploader(Duration timeout) {
         String url = status().getUrl();
-        return collector.queryAll().join().values().stream()
-                .map(MemberStatus::getBackup)
-                .anyMatch(backup -> backup.getUploading() && backup.getUrl().equals(url));
+        try {
+            return collector.queryAll().get(timeout.toMillis(), TimeUnit.MILLISECONDS).values().stream()
+                    .map(MemberStatus::getBackup)
+                    .anyMatch(backup -> backup.getUploading() && backup.getUrl().equals(url));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return false;
+        } catch (ExecutionException | TimeoutException _) {
+            return false; // two uploaders are harmless
+        }
     }
 
     /** Must be called before the node is closed. */

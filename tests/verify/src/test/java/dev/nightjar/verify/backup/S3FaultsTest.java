@@ -161,6 +161,14 @@ class S3FaultsTest {
     }
 
     @Test
+    void failure_of_a_hedge_does_not_end_the_request() throws IOException {
+        faults.addAll(List.of(Fault.SILENT, Fault.FORBIDDEN));
+        store.hurry();
+
+        assertThat(download()).isEqualTo(CONTENT);
+    }
+
+    @Test
     void download_continues_at_a_server_without_ranges() throws IOException {
         faults.addAll(List.of(Fault.CUT_BODY, Fault.RANGE_IGNORED));
 
