@@ -85,12 +85,12 @@ final class SequenceStore implements ChangeSource, ChangeSource.RetainedHistory 
         return toRevision + 1;
     }
 
-    /** Always declines, which forces a scan. */
     @Override
     public boolean isRaised() {
         return false;
     }
 
+    /** Always declines, which forces a scan. */
     @Override
     public long scanKeys(List<Bounds> ranges, long fromRevision, long toRevision, Visitor visitor) {
         return fromRevision < compacted ? -1 : MANY;
