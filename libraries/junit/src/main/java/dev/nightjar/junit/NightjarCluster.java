@@ -275,7 +275,8 @@ public final class NightjarCluster implements AutoCloseable {
      * of elections and tokens, are not affected.
      *
      * <p>The clock jumps, so a lease with less time left expires even if a client is keeping it alive. Other leases can
-     * be renewed as before. A leader change extends each lease by up to a second.
+     * be renewed as before. A leader change restarts a TTL of up to five minutes, and adds up to five minutes to a
+     * longer one.
      *
      * @throws IllegalArgumentException if the time is negative or longer than 1000 years
      */

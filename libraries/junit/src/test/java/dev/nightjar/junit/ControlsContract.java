@@ -222,12 +222,12 @@ abstract class ControlsContract {
             assertThat(cluster.getPrefix("lease/")).containsOnlyKeys("lease/long", "lease/renewed");
             cluster.moveLeader(cluster.followers().get(0));
             assertThat(renewOnce(renewed)).contains("\"TTL\":\"1000\"");
-            cluster.advanceLeaseTime(Duration.ofSeconds(500));
+            cluster.advanceLeaseTime(Duration.ofSeconds(700));
 
             assertThat(cluster.getPrefix("lease/")).containsOnlyKeys("lease/renewed");
             assertThat(Jetcd.await(client.client().getLeaseClient().timeToLive(renewed, LeaseOption.DEFAULT))
                             .getTTL())
-                    .isBetween(400L, 501L);
+                    .isBetween(200L, 301L);
         }
     }
 

@@ -29,6 +29,15 @@ public interface Consensus extends AutoCloseable {
      */
     CompletableFuture<Long> readBarrier(Duration timeout);
 
+    /**
+     * Performs a read barrier that waits for no disk. The future completes once a quorum has confirmed that no later leader
+     * was elected before the call, with whether this member has also applied all entries that were acknowledged by then.
+     * It fails like {@link #readBarrier}.
+     *
+     * @param term a term in which this member has been reported as the leader
+     */
+    CompletableFuture<Boolean> confirmLeadership(long term, Duration timeout);
+
     /** Returns the member's current role and log position, without locking. */
     ConsensusStatus status();
 

@@ -79,6 +79,26 @@ class ReadBarrierTest {
     }
 
     @Test
+    void leadership_is_confirmed_only_in_its_term_and_by_a_quorum() throws Exception {
+        try (TestCluster cluster = TestCluster.withoutElectionTimeout(directory, 3)) {
+            MemberId leader = cluster.awaitLeader();
+            Consensus deposed = cluster.consensus(leader);
+            List<MemberId> majority = followers(cluster, leader);
+            long term = deposed.status().term();
+            assertThat(deposed.confirmLeadership(term, TIMEOUT)).succeedsWithin(TIMEOUT);
+
+            partition(cluster, List.of(leader), majority);
+            CompletableFuture<Boolean> pending = deposed.confirmLeadership(term, TIMEOUT);
+            writeOn(cluster, majority);
+            cluster.network.heal();
+
+            assertThat(pending).failsWithin(TIMEOUT).withThrowableThat().withCauseInstanceOf(ConsensusException.class);
+            assertThat(cluster.consensus(majority.getFirst()).confirmLeadership(term, TIMEOUT))
+                    .isCompletedExceptionally();
+        }
+    }
+
+    @Test
     void learner_is_served_only_while_the_leader_reaches_a_quorum() throws Exception {
         try (TestCluster cluster = TestCluster.withoutElectionTimeout(directory, 3)) {
             MemberId leader = cluster.awaitLeader();

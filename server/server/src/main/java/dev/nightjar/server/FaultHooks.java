@@ -76,7 +76,7 @@ public final class FaultHooks {
     public List<Long> overdueLeases() {
         Lessor lessor = registries.lessor();
         return lessor.all().stream()
-                .filter(lease -> lessor.remainingMillis(lease) <= 0)
+                .filter(lease -> lease.deadline() <= lessor.millis())
                 .map(Lease::id)
                 .toList();
     }

@@ -239,6 +239,7 @@ public final class NightjarServer implements AutoCloseable {
     private void stop(Runnable stopClients, Runnable handOver) {
         Runnable[] steps = {
             () -> closed = true,
+            node.leaseClock::stop,
             node::failCompactionWaiters,
             stopClients,
             () -> supervisor.await(metricsListener.shutdown(Duration.ZERO)),

@@ -187,6 +187,7 @@ final class ServerStartup {
                 environment.rootToken());
         HttpHandler http = clientHandler(node, monitoring, services.gateway());
         ClientListener clients = ClientListener.open(config, loops, node.pool, services, http);
+        node.leaseClock.start();
         maybeDefragment(node);
         NightjarServer server = new NightjarServer(
                 config,
@@ -218,7 +219,7 @@ final class ServerStartup {
         NodeMetrics.bindCluster(metrics, self, node.registries, node.cluster, node.clock);
         NodeMetrics.bindConfig(metrics, config.storage().quotaBytes(), config.features());
         NodeMetrics.bindStore(metrics, node.store, node.diskReserve);
-        NodeMetrics.bindCounts(metrics, node.counts, node.leaseExpirer);
+        NodeMetrics.bindCounts(metrics, node.counts, node.leaseProposer);
         NodeMetrics.bindPool(metrics, node.pool);
         NodeMetrics.bindWatches(metrics, node.watchShards);
     }

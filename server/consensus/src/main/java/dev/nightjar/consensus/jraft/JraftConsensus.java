@@ -314,6 +314,33 @@ public final class JraftConsensus implements Consensus {
                 : executor.orTimeout(readBarriers.next(), timeout);
     }
 
+    @Override
+    public CompletableFuture<Boolean> confirmLeadership(long term, Duration timeout) {
+        if (isStopped()) {
+            return stoppedFuture();
+        }
+        if (!isLeading(term)) {
+            return CompletableFuture.failedFuture(notLeading(term));
+        }
+        CompletableFuture<Long> confirmed = needsNoBarrier()
+                ? CompletableFuture.completedFuture(0L)
+                : executor.orTimeout(readBarriers.nextIndex(), timeout);
+        return confirmed.thenApply(index -> {
+            if (index < 0 || !isLeading(term)) { // the index may be a successor's
+                throw notLeading(term);
+            }
+            return nodeAppliedIndex() >= index && !isStopped();
+        });
+    }
+
+    private boolean isLeading(long term) {
+        return eligibility.isEligible() && node.isLeading() && vote.getTerm() == term;
+    }
+
+    private static ConsensusException notLeading(long term) {
+        return new ConsensusException(ProposalFailure.NOT_LEADER, "this member does not lead in term " + term);
+    }
+
     /**
      * A sole voter cannot be deposed, and acknowledges a write only after applying it. So it need not wait for its commit
      * index, unless it has sent that to a learner or a former voter, which may be faster.

@@ -43,7 +43,11 @@ final class ReadBarriers implements BarrierRpc.Handler {
 
     private static final class Batch {
         final CompletableFuture<Long> applied = new CompletableFuture<>();
+        final CompletableFuture<Long> confirmed = new CompletableFuture<>();
         volatile long index = Long.MAX_VALUE;
+
+        /** Whether the batch is queued until its index is applied. Fixed once it has started. */
+        boolean awaitsApply;
     }
 
     private final MemberId self;
@@ -116,21 +120,33 @@ final class ReadBarriers implements BarrierRpc.Handler {
 
     /** Returns a barrier that covers all entries acknowledged before this call. */
     CompletableFuture<Long> next() {
+        return join(true).applied.copy();
+    }
+
+    /** Returns the index of such a barrier without waiting until it is applied, or {@link ReadIndex#NO_LEADER}. */
+    CompletableFuture<Long> nextIndex() {
+        return join(false).confirmed.copy();
+    }
+
+    private Batch join(boolean awaitsApply) {
         Batch batch;
         boolean start;
         synchronized (this) {
             if (open == null) {
                 open = new Batch();
-                batches.add(open);
             }
             batch = open;
+            if (awaitsApply && !batch.awaitsApply) {
+                batch.awaitsApply = true;
+                batches.add(batch);
+            }
             start = !starting;
             starting = true;
         }
         if (start) {
             execute(this::startBatch);
         }
-        return batch.applied.copy();
+        return batch;
     }
 
     private void startBatch() {
@@ -144,8 +160,9 @@ final class ReadBarriers implements BarrierRpc.Handler {
         if (batch == null) {
             return;
         }
-        CompletableFuture<Long> index = new CompletableFuture<>();
-        var _ = tasks.orTimeout(batch.applied, timeout).whenComplete((_, _) -> index.complete(ReadIndex.NO_LEADER));
+        CompletableFuture<Long> index = batch.confirmed;
+        var _ = tasks.orTimeout(batch.awaitsApply ? batch.applied : index.copy(), timeout)
+                .whenComplete((_, _) -> index.complete(ReadIndex.NO_LEADER));
         Supervisor.observe(index.thenAccept(result -> onIndex(batch, result)));
         readIndex.onRequest(self, 0, index);
     }

@@ -181,6 +181,7 @@ public final class Applier {
             compactingRevision = -1;
         }
         store.publish();
+        lessor.startGranted();
     }
 
     /**
@@ -337,15 +338,10 @@ public final class Applier {
     }
 
     private Result leaseRenew(LeaseRenewals renewals) {
-        long[] ttlSeconds = new long[renewals.leases().length];
-        for (int i = 0; i < ttlSeconds.length; i++) {
-            Lease lease = lessor.find(renewals.leases()[i]);
-            if (lease != null) {
-                lessor.recordRenewal(lease, renewals.millis());
-                ttlSeconds[i] = lease.ttlSeconds();
-            }
+        for (long id : renewals.leases()) {
+            lessor.recordRenewal(id, renewals.millis());
         }
-        return new Result.Renewed(ttlSeconds);
+        return new Result.Leased(store.currentRevision(), 0);
     }
 
     private Result auth(Caller caller, byte[] body, long index) throws InvalidProtocolBufferException {

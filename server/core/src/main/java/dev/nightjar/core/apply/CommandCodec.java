@@ -16,7 +16,6 @@ import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.CommandCodec.Command;
-import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.stamp.Author;
 import dev.nightjar.core.stamp.Stamp;
@@ -266,15 +265,15 @@ public final class CommandCodec {
             case MEMBER_SET -> ProtoParser.parse(Member.parser(), body);
             case MEMBER_CHANGE -> MemberChange.decode(body);
             case ALARM -> ProtoParser.parse(AlarmRequest.parser(), body);
-            case LEASE_GRANT, LEASE_CLOCK -> LeaseCommand.decode(body);
+            case LEASE_GRANT -> LeaseCommand.decode(body);
             case LEASE_REVOKE -> ProtoParser.parse(LeaseRevokeRequest.parser(), body);
-            case LEASE_RENEW -> LeaseRenewals.decode(body);
             case AUTH -> {
                 AuthChange change = AuthChange.of(body);
                 yield change == AuthChange.LOGIN ? AuthChange.Login.decode(body) : change.parse(body);
             }
             case DOWNGRADE -> ProtoParser.parse(DowngradeRequest.parser(), body);
-            case CLUSTER_VERSION, LEASE_EXPIRE -> throw new IllegalArgumentException("only the leader proposes it");
+            case CLUSTER_VERSION, LEASE_EXPIRE, LEASE_RENEW, LEASE_CLOCK ->
+                throw new IllegalArgumentException("only the leader proposes it");
         };
     }
 

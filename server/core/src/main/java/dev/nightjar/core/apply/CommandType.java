@@ -27,9 +27,9 @@ public enum CommandType {
     LEASE_REVOKE(8, "LeaseRevoke"),
     /** Body: {@link LeaseCommand}; revokes an expired lease. */
     LEASE_EXPIRE(9, "LeaseRevoke"),
-    /** Body: {@link LeaseRenewals}. */
+    /** Body: {@link LeaseRenewals}; of long leases only, except in the logs of release 0.3.0. */
     LEASE_RENEW(10, "LeaseCheckpoint"),
-    /** Body: {@link LeaseCommand}; advances the lease clock. */
+    /** Body: {@link LeaseCommand}; checkpoints the lease clock. */
     LEASE_CLOCK(11, "LeaseCheckpoint"),
     /** Body: {@link AuthChange} and its request. */
     AUTH(12, "Auth"),

@@ -13,7 +13,7 @@ import java.util.Arrays;
  *
  * @param id the lease ID, or 0 in a clock command
  * @param ttlSeconds set only in a grant
- * @param millis {@link Lessor#NO_TIME} until the leader stamps the command, see {@link LeaseTimestamps}; in an expiry,
+ * @param millis {@link Lessor#NO_TIME} until the leader stamps the command, see {@link LeaseEntry}; in an expiry,
  *     the recorded timestamp that the lease must still have
  */
 public record LeaseCommand(long id, long ttlSeconds, long millis) {
@@ -40,7 +40,7 @@ public record LeaseCommand(long id, long ttlSeconds, long millis) {
      * </pre>
      *
      * @param leases at least one ID
-     * @param millis {@link Lessor#NO_TIME} until the leader stamps the command, see {@link LeaseTimestamps}
+     * @param millis {@link Lessor#NO_TIME} until the leader stamps the command, see {@link LeaseEntry}
      */
     public record LeaseRenewals(long[] leases, long millis) {
 

@@ -64,11 +64,8 @@ public sealed interface Result {
     /** An alarm request, with the alarms that it listed, activated or deactivated. */
     record Alarms(long revision, List<AlarmMember> alarms) implements Result {}
 
-    /** A lease command other than a renewal. {@code ttlSeconds} is 0 unless a lease was granted. */
+    /** A lease command. {@code ttlSeconds} is 0 unless a lease was granted. */
     record Leased(long revision, long ttlSeconds) implements Result {}
-
-    /** Lease renewals, with the TTL of each lease in the order of the command; 0 if it did not exist. */
-    record Renewed(long[] ttlSeconds) implements Result {}
 
     /**
      * A successful login.

@@ -217,7 +217,7 @@ public final class StoreBackup implements AutoCloseable {
             Arrays.sort(leases, (a, b) -> Long.compareUnsigned(a.id(), b.id()));
             for (int i = 0; i < leases.length; i++) {
                 Lease lease = leases[i];
-                long remainingMillis = lessor.remainingMillis(lease);
+                long remainingMillis = lessor.checkpointedMillis(lease);
                 remainingSeconds[i] =
                         Math.clamp(Math.ceilDiv(remainingMillis, 1000), 1, Math.max(1, lease.ttlSeconds()));
             }

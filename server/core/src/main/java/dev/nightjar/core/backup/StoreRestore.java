@@ -267,11 +267,8 @@ public final class StoreRestore implements RestoreSource {
         /** Bounds the size of a frame, as the number of leases is unlimited. */
         private static final long FRAME_BYTES = 1 << 20;
 
-        /**
-         * Initial value of the lease clock. It exceeds every TTL, so that a partly elapsed lease has a non-negative
-         * grant time.
-         */
-        private static final long CLOCK_SECONDS = 10_000_000_000L;
+        /** Above what the API grants, and low enough for the lease clock. */
+        private static final long MAX_TTL_SECONDS = 10_000_000_000L;
 
         final MvccStore store;
         final Registries registries;
@@ -289,13 +286,11 @@ public final class StoreRestore implements RestoreSource {
         void restoreLease(StoredLease stored) throws IOException {
             long id = stored.id();
             long ttl = stored.ttlSeconds();
-            if (id == 0 || ttl <= 0 || ttl > CLOCK_SECONDS) {
+            if (id == 0 || ttl <= 0 || ttl > MAX_TTL_SECONDS) {
                 throw new MalformedDatabaseException("the file is damaged: lease " + Long.toHexString(id)
                         + " has an invalid ID or TTL: " + ttl + " seconds");
             }
-            registries.lessor().applyTimestamp(1000 * CLOCK_SECONDS);
-            long elapsedSeconds = ttl - stored.remainingSeconds();
-            registries.lessor().grant(id, ttl, 1000 * (CLOCK_SECONDS - elapsedSeconds));
+            registries.lessor().restore(id, ttl, stored.remainingSeconds());
             if (store.uncommittedBytes() >= FRAME_BYTES) {
                 commit();
             }

@@ -13,13 +13,13 @@ import java.util.List;
  * lease's deadline; when its slot comes up, the lease is moved to a later one. A lease that outlasts the wheel is
  * checked once per rotation.
  *
- * <p>Thread-safe. The lock is held for at most {@value #MAX_CHECKS_PER_CALL} leases at a time.
+ * <p>Not thread-safe.
  */
 final class ExpiryWheel {
     static final int SLOTS = 1024;
     static final long SLOT_MILLIS = 250;
 
-    /** The leases checked per lock acquisition, which takes a few hundred microseconds. */
+    /** Keeps the caller from holding its lock for more than a few hundred microseconds. */
     static final int MAX_CHECKS_PER_CALL = 10_000;
 
     /** The sentinel of each slot's circular list. */
@@ -38,12 +38,12 @@ final class ExpiryWheel {
     }
 
     /** Resets the wheel's position to a time, which may be earlier than that of the last check. */
-    synchronized void restart(long nowMillis) {
+    void restart(long nowMillis) {
         next = nowMillis / SLOT_MILLIS;
     }
 
     /** Adds a lease, or reschedules it if it is already in the wheel. */
-    synchronized void add(Lease lease) {
+    void add(Lease lease) {
         remove(lease);
         add(lease, next);
     }
@@ -61,7 +61,7 @@ final class ExpiryWheel {
     }
 
     /** Removes a lease if it is in the wheel. */
-    synchronized void remove(Lease lease) {
+    void remove(Lease lease) {
         Lease before = lease.previous;
         Lease after = lease.next;
         if (before != null && after != null) {
@@ -72,11 +72,11 @@ final class ExpiryWheel {
         }
     }
 
-    /** Returns whether any slot in {@code (fromMillis, toMillis]} holds a lease. */
-    synchronized boolean hasLeasesBetween(long fromMillis, long toMillis) {
-        long last = toMillis / SLOT_MILLIS;
-        for (long slot = Math.max(fromMillis / SLOT_MILLIS, last - SLOTS) + 1; slot <= last; slot++) {
-            Lease sentinel = slots[(int) (slot % SLOTS)];
+    /** Skips empty slots, and returns whether one up to the given time holds a lease. */
+    boolean isDue(long nowMillis) {
+        long last = nowMillis / SLOT_MILLIS;
+        for (next = Math.max(next, last - SLOTS + 1); next <= last; next++) {
+            Lease sentinel = slots[(int) (next % SLOTS)];
             if (sentinel.next != sentinel) {
                 return true;
             }
@@ -87,9 +87,9 @@ final class ExpiryWheel {
     /**
      * Moves expired leases from the wheel to the list, until that has {@code maxExpired} elements.
      *
-     * @return true if the call stopped only to release the lock and should be repeated
+     * @return true if the call has reached {@link #MAX_CHECKS_PER_CALL} and should be repeated
      */
-    synchronized boolean takeExpired(long nowMillis, int maxExpired, List<Lease> expired) {
+    boolean takeExpired(long nowMillis, int maxExpired, List<Lease> expired) {
         int checksLeft = MAX_CHECKS_PER_CALL;
         long last = Math.floorDiv(nowMillis, SLOT_MILLIS);
         next = Math.max(next, last - SLOTS + 1); // one rotation visits every lease, however far the clock has jumped

@@ -4,8 +4,6 @@
  */
 package dev.nightjar.core.lease;
 
-import java.lang.invoke.MethodHandles;
-import java.lang.invoke.VarHandle;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.NavigableSet;
@@ -14,7 +12,7 @@ import java.util.concurrent.ConcurrentSkipListSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A lease. The apply thread attaches keys and records timestamps; on the leader any thread may extend the deadline.
+ * A lease. The apply thread attaches keys and records timestamps; {@link Lessor} guards changes of the deadline.
  *
  * <p>The representation is compact, because there may be a million leases, most with at most one key.
  */
@@ -23,15 +21,12 @@ public final class Lease {
     static final int NODE_BYTES = 36;
 
     private static final int EMPTY_SET_BYTES = 144;
-    private static final VarHandle DEADLINE;
 
-    static {
-        try {
-            DEADLINE = MethodHandles.lookup().findVarHandle(Lease.class, "deadline", long.class);
-        } catch (ReflectiveOperationException e) {
-            throw new ExceptionInInitializerError(e);
-        }
-    }
+    /** Up to this TTL, a lease restarts with each leader, and neither its renewals nor its age are logged. */
+    private static final long MAX_SHORT_TTL_SECONDS = 300;
+
+    /** The deadline once the expiry is decided. */
+    private static final long EXPIRING = -1;
 
     private final Long id;
     private final long ttlSeconds;
@@ -39,15 +34,12 @@ public final class Lease {
     /** The lease clock time of the last grant or renewal in the log. */
     private volatile long recordedMillis;
 
-    /**
-     * The lease clock time at which the lease expires; at least a TTL after {@link #recordedMillis}. Not replicated.
-     */
     private volatile long deadline;
 
     /** Null for no keys, a {@code byte[]} for one, otherwise a sorted set. */
     private volatile @Nullable Object keys;
 
-    /** The links of an {@link ExpiryWheel} slot, guarded by the wheel; null while the lease is not in it. */
+    /** The links of an {@link ExpiryWheel} slot; null while the lease is not in it. */
     @Nullable
     Lease previous;
 
@@ -79,23 +71,33 @@ public final class Lease {
         return recordedMillis;
     }
 
+    long ttlMillis() {
+        return 1000 * ttlSeconds;
+    }
+
+    boolean isLong() {
+        return ttlSeconds > MAX_SHORT_TTL_SECONDS;
+    }
+
     void record(long millis) {
-        extendFrom(millis); // first, so that a thread that reads the new timestamp also reads its deadline
         recordedMillis = millis;
     }
 
-    /** Resets the deadline after a change of leader, allowing for renewals that the previous leader did not log. */
-    void restart(long unrecordedMillis) {
-        deadline = recordedMillis + unrecordedMillis + 1000 * ttlSeconds;
+    void setDeadline(long millis) {
+        deadline = millis;
     }
 
-    /** Moves the deadline to a TTL after the given time, unless it is already later. */
+    /** Moves the deadline to a TTL after the given time. */
     void extendFrom(long millis) {
-        long extended = millis + 1000 * ttlSeconds;
-        long before = deadline;
-        while (before < extended && !DEADLINE.compareAndSet(this, before, extended)) {
-            before = deadline;
-        }
+        deadline = millis + ttlMillis();
+    }
+
+    void markExpiring() {
+        deadline = EXPIRING;
+    }
+
+    boolean isExpiring() {
+        return deadline == EXPIRING;
     }
 
     /**
@@ -105,7 +107,8 @@ public final class Lease {
         return deadline < millis;
     }
 
-    long deadline() {
+    /** Returns the lease clock time at which the lease expires. Only the leader keeps it current. */
+    public long deadline() {
         return deadline;
     }
 

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>
  *   row ID   lease ID (8 bytes)
- *   body     TTL in seconds (varint) | lease clock time of the last recorded renewal (varint)
+ *   body     TTL in seconds (varint) | lease clock time of the grant or the last logged renewal (varint)
  * </pre>
  */
 public final class LeaseTable implements RowTable {
@@ -39,6 +39,7 @@ public final class LeaseTable implements RowTable {
 
     private final ConcurrentHashMap<Long, Lease> leases = new ConcurrentHashMap<>();
     private final AtomicLong attachedBytes = new AtomicLong();
+    private final AtomicLong longLeases = new AtomicLong();
 
     /** Returns the least heap that this many leases and attached keys take, without the bytes of the keys. */
     public static long minHeapBytes(long leases, long keys) {
@@ -124,13 +125,27 @@ public final class LeaseTable implements RowTable {
         } else {
             Lease lease = new Lease(decodeId(id), ttlSeconds, recordedMillis);
             leases.put(lease.boxedId(), lease);
+            count(existing, -1);
+            count(lease, 1);
         }
         return before;
     }
 
     @Override
     public byte @Nullable [] remove(byte[] id) {
-        return body(leases.remove(decodeId(id)));
+        Lease removed = leases.remove(decodeId(id));
+        count(removed, -1);
+        return body(removed);
+    }
+
+    private void count(@Nullable Lease lease, int change) {
+        if (lease != null && lease.isLong()) {
+            longLeases.addAndGet(change);
+        }
+    }
+
+    boolean hasLongLeases() {
+        return longLeases.get() > 0;
     }
 
     @Override

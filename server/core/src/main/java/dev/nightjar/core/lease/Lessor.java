@@ -4,58 +4,92 @@
  */
 package dev.nightjar.core.lease;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.rows.Row;
 import dev.nightjar.core.mvcc.rows.RowTypes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.Set;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Manages the leases, like etcd's {@code lessor}. The apply thread grants and removes leases and attaches keys; any
- * thread may read them and, on the leader, extend them.
+ * Manages the leases, like etcd's {@code lessor}. The apply thread grants and removes leases and attaches keys. Any
+ * thread may read them and, on the leader, renew them. The monitor guards the leader's state, and is never held during
+ * I/O.
  *
- * <p>Lease time is measured by the <b>lease clock</b>. A new leader starts it at the highest applied timestamp and
- * advances it by its monotonic clock. It therefore stands still while there is no leader, and is independent of wall
- * clocks.
+ * <p>Deadlines exist only in the leader's memory. They refer to the <b>lease clock</b>, which a new leader starts at the
+ * highest timestamp in the log, and which never runs faster than real time.
  *
- * <p>A lease lives at least its TTL from when an acknowledged grant or renewal was sent, however slow any thread, disk
- * or message is:
+ * <p>A lease lives at least its TTL from when an acknowledged renewal was sent, and no renewal succeeds after a
+ * revocation was acknowledged or the expiry was decided. A decision that is never committed lapses with its term. This
+ * holds however slow any thread, disk or message is. The leader of term T follows these rules:
  *
  * <ol>
- *   <li>Every timestamp in the log is a reading of the lease clock that the leader of the entry's term took when it
- *       appended the entry, so after the request was sent. Within a term timestamps never decrease along the log, and
- *       the clock never runs faster than real time. Hence a timestamp above T + TTL was read more than a TTL after T.
- *   <li>A grant or renewal is acknowledged once its entry is applied and has found the lease. The lease's recorded
- *       timestamp R is then at least the entry's.
- *   <li>The leader expires a lease only after it has applied a timestamp above the deadline, which is at least R + TTL.
- *       The expiry command contains R and has no effect if a renewal ahead of it in the log has changed R. A later
- *       lease with the same ID has a higher timestamp, because all entries stamped R were applied before the decision.
- *   <li>The one exception to step 2: after a read barrier, the leader acknowledges a renewal from memory while its
- *       clock is at most R + {@link #UNRECORDED_MILLIS}. No TTL is shorter than that, so by step 3 no expiry for R has
- *       been decided, and later decisions of this leader see the extended deadline. Every other leader starts with the
- *       deadline R + {@link #UNRECORDED_MILLIS} + TTL. An expiry is appended in the term in which it was decided, or
- *       not at all.
+ *   <li>It serves leases only after it has applied all entries of earlier terms.
+ *   <li>It responds only after a read barrier has shown that there was no later leader when the request was sent.
+ *   <li>It tracks the entries that it appends, and does not respond for a lease that one of them may have granted or
+ *       revoked until it has applied that entry. It waits for no other entry, nor for a revocation that the barrier
+ *       shows to have been uncommitted, and thus unacknowledged.
+ *   <li>It decides an expiry only after the deadline, and then renews that lease no more.
+ *   <li>It appends an expiry in T or not at all.
+ *   <li>An expiry names the timestamp R of the lease's last entry, and has no effect on a lease with another. It is
+ *       decided only while the clock is past R and no revocation is in flight.
+ *   <li>It acknowledges the renewal of a long lease only while its clock is at most R + {@link #UNRECORDED_MILLIS}.
+ *       Otherwise it logs the renewal first.
  * </ol>
+ *
+ * <p>By rules 1 to 3, a renewal sees every grant and revocation that was acknowledged before it was sent. It remains to
+ * show that no expiry ends the lease within its TTL:
+ *
+ * <ul>
+ *   <li>One of an earlier term precedes the entries of T (5), so it was applied before the renewal or never is (1).
+ *   <li>One of T was decided after the renewal and thus after the new deadline (4), unless it was meant for an earlier
+ *       lease with this ID. But the grant was then stamped after that decision, and so with another R (6).
+ *   <li>A later leader was elected after the renewal was sent (2). It gives the lease its full TTL, or, if the lease is
+ *       long, at least until R + {@link #UNRECORDED_MILLIS} + TTL. By rule 7 that is a TTL after the renewal, or more.
+ * </ul>
+ *
+ * <p>A grant is covered in the same way: it is stamped after it was sent, and its TTL starts when it is published.
  */
 public final class Lessor {
 
-    /** How long after a recorded renewal the leader may renew from memory. At most the shortest TTL. */
-    static final long UNRECORDED_MILLIS = 1000;
-
-    /**
-     * The interval of timestamps in the log while leases exist. It bounds the time that a lease gains by a change of
-     * leader.
-     */
-    static final long TIMESTAMP_INTERVAL_MILLIS = 500;
-
     /** The timestamp of a command that the leader has not stamped yet. It never enters the log. */
     public static final long NO_TIME = -1;
+
+    /** The result for a lease that does not exist. */
+    public static final long NOT_FOUND = -1;
+
+    /** The result for a request that must be repeated, because it depends on an entry in flight or the term has ended. */
+    public static final long RETRY = -2;
+
+    /** How long after its last entry a long lease is renewed from memory. A new leader adds this to the deadline. */
+    static final long UNRECORDED_MILLIS = 150_000;
+
+    /** How often the clock is logged while long leases exist. With the above, they gain five minutes by an election. */
+    private static final long CHECKPOINT_INTERVAL_MILLIS = 150_000;
+
+    /**
+     * A leader that inherits long leases starts with this interval, and lets it grow as a quarter of its term so far.
+     * They would otherwise not age in short terms.
+     */
+    private static final long MIN_CHECKPOINT_INTERVAL_MILLIS = 5000;
+
+    /** The least that an election leaves a long lease within its TTL. gRPC clients back off for up to 144 seconds. */
+    private static final long RECONNECT_MILLIS = 150_000;
+
+    /** Limits the renewals that wait to be logged, and thus their entry. Others are added when they are repeated. */
+    private static final int MAX_UNRECORDED_RENEWALS = 4096;
+
+    /** The clock of a restored store. It exceeds every TTL, so that a partly elapsed lease has a positive timestamp. */
+    private static final long RESTORED_MILLIS = 11_000_000_000_000L;
 
     private static final byte[] CLOCK_ID = {};
 
@@ -68,21 +102,63 @@ public final class Lessor {
     /** The timestamp in the clock row; lease rows may hold later ones. Confined to the apply thread. */
     private long storedMillis;
 
-    /** Null unless this member is the leader. */
-    private volatile @Nullable LeaderClock leaderClock;
+    /** The leases that the current batch has granted. Confined to the apply thread. */
+    private final List<Lease> granted = new ArrayList<>();
 
-    /** The clock of the last term in which this member was the leader. Confined to the apply thread. */
-    private @Nullable LeaderClock lastClock;
-
-    /** Used only on the leader. It is never replaced, because the ticker may be using it during a change of leader. */
+    /** Guarded by the monitor on the leader, and otherwise confined to the apply thread; so are the deadlines. */
     private final ExpiryWheel wheel = new ExpiryWheel();
 
-    /** The lease clock during one term. */
-    private record LeaderClock(long term, LongSupplier nanoTime, long startNanos, AtomicLong startMillis) {
+    @GuardedBy("this")
+    private @Nullable Leadership leadership;
+
+    /** The leader's state during one term. */
+    private static final class Leadership {
+        final long term;
+        final LongSupplier clock;
+        final long startMillis;
+        final boolean inheritedLongLeases;
+        long clockOffsetMillis;
+
+        /** The number of commands in flight for each lease ID. */
+        final Map<Long, Integer> grants = new HashMap<>();
+
+        final Map<Long, Integer> removals = new HashMap<>();
+        final Set<Lease> unrecorded = new LinkedHashSet<>();
+
+        Leadership(long term, LongSupplier clock, long startMillis, boolean inheritedLongLeases) {
+            this.term = term;
+            this.clock = clock;
+            this.startMillis = startMillis;
+            this.inheritedLongLeases = inheritedLongLeases;
+            clockOffsetMillis = startMillis - clock.getAsLong();
+        }
+
         long millis() {
-            return startMillis.get() + (nanoTime.getAsLong() - startNanos) / 1_000_000;
+            return clock.getAsLong() + clockOffsetMillis;
+        }
+
+        void track(Changes changes, int count) {
+            changes.granted().forEach(id -> grants.merge(id, count, Leadership::sumOrNull));
+            changes.removed().forEach(id -> removals.merge(id, count, Leadership::sumOrNull));
+        }
+
+        private static @Nullable Integer sumOrNull(int first, int second) {
+            return first + second == 0 ? null : first + second;
         }
     }
+
+    /** The IDs of the leases that one entry grants, and of those that it revokes or expires. */
+    public record Changes(List<Long> granted, List<Long> removed) {}
+
+    /**
+     * The outcome of the leader's read barrier.
+     *
+     * @param applied whether it has applied every entry that was committed before the barrier
+     */
+    public record Barrier(long term, boolean applied) {}
+
+    /** A reading of the lease clock of one term. */
+    public record Time(long term, long millis) {}
 
     /**
      * The leader's decision to expire a lease.
@@ -99,11 +175,12 @@ public final class Lessor {
 
     /**
      * Adopts the leases of a newly opened store, and restores their keys and the lease clock. Called at startup and
-     * after a snapshot is installed, never on the leader.
+     * after a snapshot is installed.
      *
      * @param table the table that backs the store's lease rows; no keys may be attached yet
      */
     public void reload(LeaseTable table) {
+        demote();
         storedMillis = 0;
         for (Row row : store.rows(RowTypes.LEASE_CLOCK)) {
             storedMillis = ByteBuffer.wrap(row.body()).getLong();
@@ -143,154 +220,247 @@ public final class Lessor {
         return leases.all();
     }
 
+    /** Returns the time that a new leader or a restore would leave a lease. Depends only on the applied entries. */
+    public long checkpointedMillis(Lease lease) {
+        if (!lease.isLong()) {
+            return lease.ttlMillis();
+        }
+        long remaining = lease.recordedMillis() + UNRECORDED_MILLIS + lease.ttlMillis() - loggedMillis;
+        // Overdue time is taken from the minimum, or frequent elections would keep the lease for ever.
+        return remaining < 0
+                ? Math.max(0, RECONNECT_MILLIS + remaining)
+                : Math.clamp(remaining, RECONNECT_MILLIS, lease.ttlMillis());
+    }
+
     /** Returns the lease clock on the leader, and the highest applied timestamp on other members. */
-    public long millis() {
-        LeaderClock current = leaderClock;
-        return current == null ? loggedMillis : current.millis();
+    public synchronized long millis() {
+        return leadership == null ? loggedMillis : leadership.millis();
     }
 
     /**
      * Advances the leader's lease clock to at least the given time; does nothing on other members. For fault injection
      * only, because leases then expire before their TTL has elapsed.
      */
-    public void advanceClockTo(long millis) {
-        LeaderClock current = leaderClock;
-        if (current != null) {
-            current.startMillis().addAndGet(Math.max(0, millis - current.millis()));
+    public synchronized void advanceClockTo(long millis) {
+        if (leadership != null) {
+            leadership.clockOffsetMillis += Math.max(0, millis - leadership.millis());
         }
     }
 
-    /** Returns the term in which this member runs the lease clock, or 0 if it is not the leader. */
-    public long leaderTerm() {
-        LeaderClock current = leaderClock;
-        return current == null ? 0 : current.term();
+    /** Returns the term in which this member was promoted, or 0 if it has been demoted since. */
+    public synchronized long leaderTerm() {
+        return leadership == null ? 0 : leadership.term;
     }
 
-    /**
-     * Returns the timestamp for an entry of the given term, or {@link #NO_TIME} unless this member leads in that term.
-     */
-    public long timestamp(long term) {
-        LeaderClock current = leaderClock;
-        return current == null || current.term() != term ? NO_TIME : current.millis();
+    private synchronized @Nullable Leadership leadershipOf(long term) {
+        return leadership != null && leadership.term == term ? leadership : null;
     }
 
-    /**
-     * Returns the time until the lease's deadline according to {@link #millis}; zero or negative once it has been
-     * reached.
-     */
-    public long remainingMillis(Lease lease) {
-        return lease.deadline() - millis();
-    }
+    // ---- The leader's requests
 
-    /**
-     * Restarts a lease's TTL in the leader's memory. Does nothing on other members.
-     *
-     * @return whether the log already covers this renewal, so that it needs no entry if a read barrier preceded it
-     */
-    public boolean extend(Lease lease) {
-        LeaderClock current = leaderClock;
-        if (current == null) {
-            return false;
+    /** Restarts a lease's TTL, and returns the TTL in seconds, {@link #NOT_FOUND} or {@link #RETRY}. */
+    public synchronized long renew(Barrier barrier, long id) {
+        Leadership current = leadershipOf(barrier.term());
+        Lease lease = leases.find(id);
+        if (current == null || lease == null) {
+            return missing(current, id);
+        }
+        if (lease.isExpiring()) {
+            return RETRY; // the lease survives if the term ends before the expiry is committed
         }
         long now = current.millis();
         lease.extendFrom(now);
-        // Read after the extension: this thread may have been suspended while an expiry was decided.
-        return Math.max(now, loggedMillis) - lease.recordedMillis() <= UNRECORDED_MILLIS;
+        if (needsEntry(lease, now)) {
+            if (current.unrecorded.size() < MAX_UNRECORDED_RENEWALS) {
+                current.unrecorded.add(lease);
+            }
+            return RETRY;
+        }
+        return mayBeRemoved(current, barrier, id) ? RETRY : lease.ttlSeconds();
+    }
+
+    /** Returns a lease's remaining whole seconds, at most its TTL; or {@link #NOT_FOUND} or {@link #RETRY}. */
+    public synchronized long timeToLive(Barrier barrier, long id) {
+        Leadership current = leadershipOf(barrier.term());
+        Lease lease = leases.find(id);
+        if (current == null || lease == null) {
+            return missing(current, id);
+        }
+        return mayBeRemoved(current, barrier, id)
+                ? RETRY
+                : Math.clamp((lease.deadline() - current.millis()) / 1000, 0, lease.ttlSeconds());
+    }
+
+    /** A removal counts too, because a client that learns of it expects to find the keys deleted. */
+    private static long missing(@Nullable Leadership current, long id) {
+        return current == null || current.grants.containsKey(id) || current.removals.containsKey(id)
+                ? RETRY
+                : NOT_FOUND;
+    }
+
+    private static boolean mayBeRemoved(Leadership current, Barrier barrier, long id) {
+        return !barrier.applied() && current.removals.containsKey(id);
+    }
+
+    private static boolean needsEntry(Lease lease, long nowMillis) {
+        return lease.isLong() && nowMillis - lease.recordedMillis() > UNRECORDED_MILLIS;
+    }
+
+    /**
+     * Announces an entry with lease commands. Entries must be appended in the order of these calls.
+     *
+     * @return the entry's timestamp, or {@link #NO_TIME} if this member does not lead in the term and must not append it
+     */
+    public synchronized long beginAppend(long term, Changes changes) {
+        Leadership current = leadershipOf(term);
+        if (current == null) {
+            return NO_TIME;
+        }
+        current.track(changes, 1);
+        return current.millis();
+    }
+
+    /** Reports that an announced entry has been applied and published, or has certainly not been appended. */
+    public synchronized void endAppend(long term, Changes changes) {
+        Leadership current = leadershipOf(term);
+        if (current != null) {
+            current.track(changes, -1);
+        }
     }
 
     // ---- The leader's ticker
 
+    /** Returns the current time if a deadline may have passed on the leader, and otherwise null. */
+    public synchronized @Nullable Time checkDeadlines() {
+        long now = millis();
+        return leadership != null && wheel.isDue(now) ? new Time(leadership.term, now) : null;
+    }
+
     /**
-     * Takes leases whose deadline is before the highest applied timestamp, so a leader that cannot commit or apply
-     * takes none. The caller must expire them or return them with {@link #requeue}.
+     * Decides the expiry of leases whose deadline is before a time. The caller must propose them in that time's term,
+     * and {@link #requeue} those that fail.
      */
-    public List<Expiry> takeExpired(int max) {
-        long now = loggedMillis;
-        List<Lease> due = new ArrayList<>();
-        boolean more = leaderClock != null;
-        while (more) {
-            more = wheel.takeExpired(now, max, due);
-        }
+    public List<Expiry> takeExpired(Time time, int max) {
         List<Expiry> expired = new ArrayList<>();
-        for (Lease lease : due) {
-            long recordedMillis = lease.recordedMillis(); // before the deadline is read, see Lease.record
-            if (lease.isExpiredAt(now) && leases.find(lease.id()) == lease) {
-                expired.add(new Expiry(lease, recordedMillis));
-            } else {
-                requeue(lease);
-            }
+        boolean more = true;
+        while (more) {
+            more = takeSomeExpired(time, max, expired);
         }
         return expired;
     }
 
-    /** Returns a lease that was taken but not expired to the wheel, if it still exists. */
-    public void requeue(Lease lease) {
-        if (leases.find(lease.id()) == lease) {
+    private synchronized boolean takeSomeExpired(Time time, int max, List<Expiry> expired) {
+        Leadership current = leadershipOf(time.term());
+        if (current == null) {
+            return false;
+        }
+        List<Lease> due = new ArrayList<>();
+        boolean more = wheel.takeExpired(time.millis(), max - expired.size(), due);
+        for (Lease lease : due) {
+            long recordedMillis = lease.recordedMillis();
+            if (current.removals.containsKey(lease.id()) || recordedMillis >= time.millis()) {
+                wheel.add(lease); // a new lease with this ID could get the same timestamp
+            } else {
+                lease.markExpiring();
+                expired.add(new Expiry(lease, recordedMillis));
+            }
+        }
+        return more;
+    }
+
+    /** Lets a lease whose expiry has failed be taken again, if it still exists. */
+    public synchronized void requeue(Lease lease) {
+        if (leadership != null && leases.find(lease.id()) == lease) {
             wheel.add(lease);
         }
     }
 
-    /** Returns whether the log needs a timestamp, because the last one is old or a deadline may have passed since. */
-    public boolean isTimestampDue() {
-        if (leaderClock == null || leases.all().isEmpty()) {
+    /** Takes the IDs of the long leases whose renewals wait to be logged. */
+    public synchronized long[] takeUnrecorded() {
+        if (leadership == null) {
+            return new long[0];
+        }
+        long now = leadership.millis();
+        long[] ids = leadership.unrecorded.stream()
+                .filter(lease -> needsEntry(lease, now))
+                .mapToLong(Lease::id)
+                .toArray();
+        leadership.unrecorded.clear();
+        return ids;
+    }
+
+    /** Returns whether the leader should log its clock. That is the checkpoint of all long leases, however many. */
+    public synchronized boolean isCheckpointDue() {
+        if (leadership == null || !leases.hasLongLeases()) {
             return false;
         }
         long logged = loggedMillis;
-        long now = millis();
-        return now - logged > TIMESTAMP_INTERVAL_MILLIS || wheel.hasLeasesBetween(logged, now);
+        long intervalMillis = leadership.inheritedLongLeases
+                ? Math.clamp(
+                        (logged - leadership.startMillis) / 4,
+                        MIN_CHECKPOINT_INTERVAL_MILLIS,
+                        CHECKPOINT_INTERVAL_MILLIS)
+                : CHECKPOINT_INTERVAL_MILLIS;
+        return leadership.millis() - logged >= intervalMillis;
     }
 
     // ---- Apply thread
 
     /**
-     * Starts the lease clock. This member must be the leader and have applied all entries of earlier terms. Leases keep
-     * their remaining time.
+     * Sets the deadlines for a new term. This member must be its leader and have applied all entries of earlier terms.
      *
-     * @param nanoTime a monotonic clock; it affects replicated state only through timestamps in the log
+     * @param clock monotonic, in milliseconds; it affects replicated state only through timestamps in the log
+     * @param graceMillis added to each deadline, for the members and clients to find the new leader
      */
-    public void promote(long term, LongSupplier nanoTime) {
+    public void promote(long term, LongSupplier clock, long graceMillis) {
+        demote();
         wheel.restart(loggedMillis);
         for (Lease lease : leases.all()) {
-            lease.restart(UNRECORDED_MILLIS);
+            lease.setDeadline(loggedMillis + checkpointedMillis(lease) + graceMillis);
             wheel.add(lease);
         }
-        // After a failed leadership transfer the term continues, and entries with its timestamps may still be in
-        // flight.
-        if (lastClock == null || lastClock.term() != term) {
-            lastClock = new LeaderClock(term, nanoTime, nanoTime.getAsLong(), new AtomicLong(loggedMillis));
-        }
-        leaderClock = lastClock;
-    }
-
-    /** Stops the lease clock when this member is no longer the leader. */
-    public void demote() {
-        if (leaderClock != null) {
-            leaderClock = null;
-            leases.all().forEach(lease -> lease.restart(UNRECORDED_MILLIS));
+        synchronized (this) {
+            leadership = new Leadership(term, clock, loggedMillis, leases.hasLongLeases());
         }
     }
 
-    /**
-     * Creates a lease with the timestamp of its command. On the leader the TTL starts now, even if the command is old.
-     */
+    /** Drops the leader's state. This member must not be promoted in the same term again. */
+    public synchronized void demote() {
+        leadership = null;
+    }
+
+    /** Creates a lease with the timestamp of its command. It cannot expire before {@link #startGranted}. */
     public void grant(long id, long ttlSeconds, long millis) {
         store(id, ttlSeconds, millis);
-        Lease lease = Objects.requireNonNull(leases.find(id));
-        if (leaderClock != null) {
-            var _ = extend(lease);
-            wheel.add(lease);
+        granted.add(Objects.requireNonNull(leases.find(id)));
+    }
+
+    /** Starts the TTLs of new leases once they are published, because no client could renew them earlier. */
+    public void startGranted() {
+        granted.forEach(this::start);
+        granted.clear();
+    }
+
+    private synchronized void start(Lease lease) {
+        if (leadership != null) {
+            lease.extendFrom(leadership.millis());
+            requeue(lease);
         }
     }
 
-    /**
-     * Records a renewal with the timestamp of its command. On the leader the TTL restarts now, even if the command is
-     * old.
-     */
-    public void recordRenewal(Lease lease, long millis) {
-        if (millis > lease.recordedMillis()) {
-            store(lease.id(), lease.ttlSeconds(), millis);
+    /** Creates a lease from a snapshot, whose remaining time already allows for renewals that were not logged. */
+    public void restore(long id, long ttlSeconds, long remainingSeconds) {
+        applyTimestamp(RESTORED_MILLIS);
+        long elapsedMillis = 1000 * (ttlSeconds - remainingSeconds);
+        store(id, ttlSeconds, RESTORED_MILLIS - (elapsedMillis == 0 ? 0 : elapsedMillis + UNRECORDED_MILLIS));
+    }
+
+    /** Applies a logged renewal, if the lease still exists. */
+    public void recordRenewal(long id, long millis) {
+        Lease lease = leases.find(id);
+        if (lease != null && millis > lease.recordedMillis()) {
+            store(id, lease.ttlSeconds(), millis);
         }
-        var _ = extend(lease);
     }
 
     /** Applies a timestamp from the log. */
@@ -315,7 +485,9 @@ public final class Lessor {
             storeClock(lease.recordedMillis());
         }
         store.removeRow(RowTypes.LEASE, LeaseTable.encodeId(lease.id()));
-        wheel.remove(lease);
+        synchronized (this) {
+            wheel.remove(lease);
+        }
     }
 
     /** Moves a key from one lease to another after a put or delete. ID 0 means no lease. */

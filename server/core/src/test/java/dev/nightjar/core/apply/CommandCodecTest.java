@@ -17,7 +17,6 @@ import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.core.apply.AuthChange.Login;
 import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
-import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.stamp.Author;
 import dev.nightjar.core.stamp.Stamp;
@@ -52,7 +51,7 @@ class CommandCodecTest {
 
     @ParameterizedTest
     @EnumSource(
-            names = {"CLUSTER_VERSION", "LEASE_EXPIRE"},
+            names = {"CLUSTER_VERSION", "LEASE_EXPIRE", "LEASE_RENEW", "LEASE_CLOCK"},
             mode = EnumSource.Mode.EXCLUDE)
     void valid_command_is_accepted(CommandType type) {
         byte[] body = switch (type) {
@@ -61,11 +60,11 @@ class CommandCodecTest {
                 DeleteRangeRequest.newBuilder().setKey(KEY).build().toByteArray();
             case TXN -> txn(PUT_OP);
             case COMPACTION, MEMBER_SET, ALARM, LEASE_REVOKE, DOWNGRADE -> new byte[0];
-            case LEASE_GRANT, LEASE_CLOCK -> new LeaseCommand(1, 60, 0).encode();
-            case LEASE_RENEW -> new LeaseRenewals(new long[] {1}, 0).encode();
+            case LEASE_GRANT -> new LeaseCommand(1, 60, 0).encode();
             case AUTH -> AuthChange.LOGIN.encode(new Login("", "user").encode());
             case MEMBER_CHANGE -> new MemberChange(MemberChange.Kind.ADD, Member.getDefaultInstance(), 1).encode();
-            case CLUSTER_VERSION, LEASE_EXPIRE -> throw new AssertionError("it is never forwarded");
+            case CLUSTER_VERSION, LEASE_EXPIRE, LEASE_RENEW, LEASE_CLOCK ->
+                throw new AssertionError("it is never forwarded");
         };
         assertThatCode(() -> CommandCodec.check(entry(type, body))).doesNotThrowAnyException();
     }
@@ -115,6 +114,7 @@ class CommandCodecTest {
     static Stream<Arguments> invalidCommands() {
         return Stream.of(
                 arguments(CommandType.CLUSTER_VERSION, "3.8".getBytes(StandardCharsets.US_ASCII)),
+                arguments(CommandType.LEASE_CLOCK, new LeaseCommand(0, 0, 100).encode()),
                 arguments(CommandType.LEASE_EXPIRE, new LeaseCommand(1, 0, 100).encode()),
                 arguments(CommandType.PUT, new byte[0]),
                 arguments(CommandType.TXN, txn(RequestOp.getDefaultInstance())),

@@ -158,7 +158,7 @@ class LeaseTest {
     }
 
     @Test
-    void leases_keys_and_remaining_ttl_survive_a_restart() throws IOException {
+    void leases_keys_and_clock_survive_a_restart() throws IOException {
         var _ = grant(1, 1000);
         var _ = put("a", 1);
         var _ = put("b", 1);
@@ -167,11 +167,8 @@ class LeaseTest {
         state.close();
         state = new TestStateMachine(directory);
         assertThat(keys(1)).containsExactly("a", "b");
-        state.lessor.promote(1, () -> 0);
-        Lease lease = Objects.requireNonNull(state.lessor.find(1));
-        assertThat(lease.ttlSeconds()).isEqualTo(10);
-        // 5 of 10 seconds have passed, plus one second of allowance for a renewal that was not logged.
-        assertThat(state.lessor.remainingMillis(lease)).isEqualTo(6000);
+        assertThat(recorded()).isEqualTo(Map.of(1L, 1000L));
+        assertThat(state.lessor.millis()).isEqualTo(6000);
     }
 
     @Test
@@ -182,9 +179,7 @@ class LeaseTest {
         var _ = revoke(2);
         state.close();
         state = new TestStateMachine(directory);
-        state.lessor.promote(1, () -> 0);
-        Lease lease = Objects.requireNonNull(state.lessor.find(1));
-        assertThat(state.lessor.remainingMillis(lease)).isEqualTo(4000);
+        assertThat(state.lessor.millis()).isEqualTo(8000);
     }
 
     @Test
@@ -193,10 +188,7 @@ class LeaseTest {
             var _ = grant(id, 0);
         }
         var _ = revoke(2);
-        assertThat(state.apply(new LeaseRenewals(new long[] {3, 2, 1}, 700)))
-                .isInstanceOfSatisfying(
-                        Result.Renewed.class,
-                        renewed -> assertThat(renewed.ttlSeconds()).containsExactly(10, 0, 10));
+        var _ = state.apply(new LeaseRenewals(new long[] {3, 2, 1}, 700));
         assertThat(recorded()).isEqualTo(Map.of(1L, 700L, 3L, 700L, 4L, 0L));
     }
 

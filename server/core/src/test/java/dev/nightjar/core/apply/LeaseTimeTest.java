@@ -8,222 +8,202 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
-import dev.nightjar.core.lease.Lease;
+import dev.nightjar.core.apply.LeaseSimulation.Mutation;
 import dev.nightjar.core.lease.Lessor;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayDeque;
-import java.util.HashMap;
-import java.util.Map;
-import java.util.Objects;
-import java.util.SplittableRandom;
-import java.util.concurrent.TimeUnit;
+import java.util.List;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/**
- * Simulates a leader whose entries are applied late, and which is occasionally killed, deposed or fails to transfer
- * leadership. No lease expires within its TTL of an acknowledged request. Without stalls, none expires much later
- * either.
- */
-@Tag("full")
+/** Use {@code -Dnightjar.seeds=10000} for more simulations, which start at {@code nightjar.seed}. */
 class LeaseTimeTest {
-    private static final int SEEDS = 30;
-    private static final int STEPS = 600;
-    private static final int IDS = 20;
-
-    /** How late a lease may expire: one simulation step and one timer wheel slot, plus more per leader change. */
-    private static final long LATE_MILLIS = 1000;
-
-    private static final long LATE_PER_CHANGE_MILLIS = 1800;
+    private static final int DEFAULT_SEEDS = 60;
+    private static final long HOUR = 3600;
 
     @TempDir
     Path directory;
 
-    @Test
-    void no_lease_expires_early_or_much_too_late() throws IOException {
-        simulate(false);
+    @AutoClose
+    private TestStateMachine state;
+
+    private long nowSeconds;
+    private long term;
+
+    @BeforeEach
+    void open() throws IOException {
+        state = new TestStateMachine(directory.resolve("store"));
+        state.lessor.promote(++term, () -> 1000 * nowSeconds, 0);
     }
 
     @Test
-    void no_lease_expires_early_when_entries_are_applied_late() throws IOException {
-        simulate(true);
+    @Tag("full")
+    void no_simulated_lease_ends_early_or_lives_for_ever() throws IOException {
+        long first = Long.getLong("nightjar.seed", 0);
+        int seeds = Integer.getInteger("nightjar.seeds", DEFAULT_SEEDS);
+        long renewals = 0;
+        for (long seed = first; seed < first + seeds; seed++) {
+            try (LeaseSimulation simulation = new LeaseSimulation(seed, Mutation.NONE, directory)) {
+                assertThat(simulation.run()).as("-Dnightjar.seed=%d", seed).isEmpty();
+                assertThat(simulation.remainingLeases())
+                        .as("-Dnightjar.seed=%d", seed)
+                        .isZero();
+                renewals += simulation.renewals();
+            }
+        }
+        assertThat(renewals).isGreaterThan(20L * seeds);
     }
 
-    private void simulate(boolean stalls) throws IOException {
-        int expired = 0;
-        for (long seed = 0; seed < SEEDS; seed++) {
-            try {
-                expired += new Simulation(seed, Files.createDirectory(directory.resolve("s" + seed)), stalls).run();
-            } catch (AssertionError e) {
-                throw new AssertionError("seed " + seed, e);
+    @ParameterizedTest
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    @Tag("full")
+    void simulation_finds_a_violation_if_a_rule_is_removed(Mutation mutation) throws IOException {
+        List<String> violations = List.of();
+        for (long seed = 0; seed < DEFAULT_SEEDS && violations.isEmpty(); seed++) {
+            try (LeaseSimulation simulation = new LeaseSimulation(seed, mutation, directory)) {
+                violations = simulation.run();
             }
         }
-        assertThat(expired).isGreaterThan(SEEDS * IDS);
+        assertThat(violations).isNotEmpty();
     }
 
-    /** The earliest allowed expiry of a lease, and the number of leader changes before it was acknowledged. */
-    private record Promise(long untilMillis, int changes) {}
+    @ParameterizedTest
+    @CsvSource({
+        "10, 9, 10",
+        "300, 299, 300",
+        "301, 300, 151",
+        "3600, 100, 3600",
+        "3600, 1500, 2250",
+        "3600, 1649, 2250",
+        "3600, 3599, 300",
+        "3600, 3600, 150"
+    })
+    void restart_leaves_a_short_lease_its_ttl_and_adds_at_most_five_minutes_to_a_long_one(
+            long ttl, long elapsed, long remaining) throws IOException {
+        grant(1, ttl);
+        grant(2, 10 * HOUR); // keeps the checkpoints going
+        pass(elapsed);
+        restart();
+        assertThat(timeToLive(1)).isEqualTo(remaining);
+    }
 
-    private static final class Simulation {
-        private final SplittableRandom random;
-        private final Path path;
-        private final boolean stalls;
-        private final Map<Long, Promise> promises = new HashMap<>();
+    @Test
+    void long_lease_at_its_deadline_has_time_left_for_a_reconnect() throws IOException {
+        grant(1, HOUR);
+        nowSeconds += 149;
+        assertThat(renew(1)).isEqualTo(HOUR);
+        pass(HOUR - 1);
+        grant(2, 10); // logs the current time
+        restart();
+        assertThat(timeToLive(1)).isEqualTo(150);
+    }
 
-        /** Entries that are appended but not applied. */
-        private final ArrayDeque<Runnable> log = new ArrayDeque<>();
-
-        private TestStateMachine state;
-        private long nowMillis;
-        private long stalledUntilMillis;
-        private long term = 1;
-        private int changes;
-        private int expired;
-
-        Simulation(long seed, Path path, boolean stalls) throws IOException {
-            this.random = new SplittableRandom(seed);
-            this.path = path;
-            this.stalls = stalls;
-            this.state = new TestStateMachine(path);
+    @ParameterizedTest
+    @ValueSource(longs = {10, 59, 200, 1000})
+    void long_lease_ends_despite_regular_elections(long termSeconds) {
+        grant(1, HOUR);
+        while (timeToLive(1) > 0) {
+            assertThat(nowSeconds).isLessThan((HOUR + 300) * 5 / 4);
+            state.lessor.promote(++term, () -> 1000 * nowSeconds, 0);
+            pass(termSeconds);
         }
+    }
 
-        int run() throws IOException {
-            lead();
-            for (int step = 0; step < STEPS; step++) {
-                nowMillis += random.nextInt(400);
-                long id = 1 + random.nextLong(IDS);
-                switch (random.nextInt(10)) {
-                    case 0, 1 -> grant(id);
-                    case 2, 3, 4 -> renew(id);
-                    case 5 -> { // a second renewal soon after, which may be served from memory
-                        renew(id);
-                        apply();
-                        nowMillis += random.nextInt(300);
-                        renew(id);
-                    }
-                    case 6 -> fault(id);
-                    default -> {}
-                }
-                apply();
-                tick();
-            }
-            state.close();
-            return expired;
+    @Test
+    void short_leases_cause_no_entries() {
+        grant(1, 300);
+        grant(2, HOUR);
+        var _ = state.apply(
+                CommandType.LEASE_REVOKE,
+                LeaseRevokeRequest.newBuilder().setID(2).build());
+        long index = state.index();
+        while (nowSeconds < HOUR) {
+            pass(299);
+            assertThat(renew(1)).isEqualTo(300);
         }
+        assertThat(state.index()).isEqualTo(index);
+    }
 
-        private void lead() {
-            long origin = random.nextLong();
-            state.lessor.promote(term, () -> origin + TimeUnit.MILLISECONDS.toNanos(nowMillis));
+    @Test
+    void checkpoints_do_not_grow_with_the_number_of_leases() {
+        for (long id = 1; id <= 100_000; id++) {
+            state.lessor.grant(id, HOUR, 0);
         }
+        grant(-1, HOUR);
+        long index = state.index();
+        long bytes = state.store.sizeBytes();
+        pass(HOUR);
+        assertThat(state.index() - index).isEqualTo(24);
+        assertThat(state.store.sizeBytes() - bytes).isBetween(1L, 4096L);
+    }
 
-        private void fault(long id) throws IOException {
-            switch (random.nextInt(8)) {
-                case 0 -> { // the successor has only some of the entries in flight
-                    for (int kept = random.nextInt(log.size() + 1); kept > 0; kept--) {
-                        log.remove().run();
-                    }
-                    log.clear();
-                    state.close();
-                    state = new TestStateMachine(path);
-                    term++;
-                    changes++;
-                    lead();
-                }
-                case 1 -> { // a failed transfer: the term and its entries stay
-                    state.lessor.demote();
-                    changes++;
-                    lead();
-                }
-                case 2, 3 -> revoke(id);
-                case 4 -> stalledUntilMillis = stalls ? nowMillis + random.nextInt(15_000) : 0;
-                default -> {}
-            }
-        }
+    @Test
+    void renewal_of_a_long_lease_is_logged_only_if_its_last_entry_does_not_cover_it() {
+        grant(1, HOUR);
+        pass(150);
+        assertThat(renew(1)).isEqualTo(HOUR);
+        assertThat(state.lessor.takeUnrecorded()).isEmpty();
+        pass(1);
+        assertThat(renew(1)).isEqualTo(Lessor.RETRY);
+        long[] ids = state.lessor.takeUnrecorded();
+        assertThat(renew(1)).isEqualTo(Lessor.RETRY);
+        var _ = state.apply(new LeaseRenewals(ids, state.lessor.millis()));
+        assertThat(renew(1)).isEqualTo(HOUR);
+        assertThat(state.lessor.takeUnrecorded()).isEmpty();
+    }
 
-        /** Applies the log. At the end of a stall the ticker runs between any two entries. */
-        private void apply() {
-            while (nowMillis >= stalledUntilMillis && !log.isEmpty()) {
-                log.remove().run();
-                expire();
-            }
-        }
+    @Test
+    void renewal_waits_only_for_entries_that_may_have_granted_or_revoked_its_lease() {
+        grant(1, 10);
+        grant(2, 10);
+        var _ = state.lessor.beginAppend(term, new Lessor.Changes(List.of(1L, 3L), List.of(2L)));
+        assertThat(List.of(renew(1), renew(2), renew(3), renew(4)))
+                .containsExactly(10L, Lessor.RETRY, Lessor.RETRY, Lessor.NOT_FOUND);
+        assertThat(state.lessor.renew(new Lessor.Barrier(term, true), 2))
+                .as("not committed")
+                .isEqualTo(10);
+    }
 
-        private void grant(long id) {
-            long sentMillis = nowMillis;
-            LeaseCommand command = new LeaseCommand(id, 2 + random.nextLong(8), state.lessor.timestamp(term));
-            log.add(() -> {
-                if (state.apply(CommandType.LEASE_GRANT, command) instanceof Result.Leased) {
-                    promise(id, sentMillis, command.ttlSeconds());
-                }
-            });
-        }
+    @Test
+    void grant_that_is_published_late_has_its_whole_ttl() {
+        var _ = state.applyWithoutCommit(CommandType.LEASE_GRANT, new LeaseCommand(1, 5, 0));
+        pass(13);
+        assertThat(state.lessor.checkDeadlines()).isNull();
+        state.commit();
+        assertThat(timeToLive(1)).isEqualTo(5);
+    }
 
-        private void revoke(long id) {
-            log.add(() -> {
-                var _ = state.apply(
-                        CommandType.LEASE_REVOKE,
-                        LeaseRevokeRequest.newBuilder().setID(id).build());
-                promises.remove(id);
-            });
-        }
+    private void restart() throws IOException {
+        state.close();
+        nowSeconds += 10 * HOUR;
+        open();
+    }
 
-        private void renew(long id) {
-            long sentMillis = nowMillis;
-            Lease lease = state.lessor.find(id);
-            boolean atLeader = random.nextInt(3) > 0;
-            if (atLeader && lease != null && state.lessor.extend(lease)) {
-                promise(id, sentMillis, lease.ttlSeconds());
-                return;
-            }
-            LeaseRenewals renewals = new LeaseRenewals(new long[] {id}, state.lessor.timestamp(term));
-            log.add(() -> {
-                long ttlSeconds = ((Result.Renewed) state.apply(renewals)).ttlSeconds()[0];
-                if (ttlSeconds > 0) {
-                    promise(id, sentMillis, ttlSeconds);
-                }
-            });
-        }
+    private void grant(long id, long ttlSeconds) {
+        var _ = state.apply(CommandType.LEASE_GRANT, new LeaseCommand(id, ttlSeconds, state.lessor.millis()));
+    }
 
-        private void promise(long id, long sentMillis, long ttlSeconds) {
-            promises.merge(
-                    id,
-                    new Promise(sentMillis + 1000 * ttlSeconds, changes),
-                    (old, next) -> new Promise(Math.max(old.untilMillis(), next.untilMillis()), old.changes()));
-        }
+    private long renew(long id) {
+        return state.lessor.renew(new Lessor.Barrier(term, false), id);
+    }
 
-        private void tick() {
-            if (state.lessor.isTimestampDue()) {
-                LeaseCommand command = new LeaseCommand(0, 0, state.lessor.timestamp(term));
-                log.add(() -> {
-                    var _ = state.apply(CommandType.LEASE_CLOCK, command);
-                });
-            }
-            expire();
-            apply();
-        }
+    private long timeToLive(long id) {
+        return state.lessor.timeToLive(new Lessor.Barrier(term, false), id);
+    }
 
-        private void expire() {
-            for (Lessor.Expiry expiry : state.lessor.takeExpired(Integer.MAX_VALUE)) {
-                log.add(() -> applyExpiry(expiry));
-            }
-        }
-
-        private void applyExpiry(Lessor.Expiry expiry) {
-            long id = expiry.lease().id();
-            LeaseCommand command = new LeaseCommand(id, 0, expiry.recordedMillis());
-            if (state.apply(CommandType.LEASE_EXPIRE, command) instanceof Result.Failed) {
-                state.lessor.requeue(expiry.lease());
-                return;
-            }
-            expired++;
-            Promise promise = Objects.requireNonNull(promises.remove(id));
-            assertThat(nowMillis).as("lease %d", id).isGreaterThan(promise.untilMillis());
-            if (!stalls) {
-                long late = LATE_MILLIS + (changes - promise.changes()) * LATE_PER_CHANGE_MILLIS;
-                assertThat(nowMillis).as("lease %d", id).isLessThanOrEqualTo(promise.untilMillis() + late);
+    /** Lets time pass, with the checkpoints that fall due. */
+    private void pass(long seconds) {
+        for (long i = 0; i < seconds; i++) {
+            nowSeconds++;
+            if (state.lessor.isCheckpointDue()) {
+                var _ = state.apply(CommandType.LEASE_CLOCK, new LeaseCommand(0, 0, state.lessor.millis()));
             }
         }
     }

@@ -159,17 +159,15 @@ class SnapshotStateTest {
         for (TestStateMachine state : List.of(leader, follower)) {
             grant(state, 1, 0);
         }
-        follower.lessor.promote(1, () -> 0);
-        follower.lessor.demote();
+        follower.lessor.promote(1, () -> 0, 0);
         put(leader, "a", 1);
         var _ = leader.apply(CommandType.LEASE_CLOCK, new LeaseCommand(0, 0, 5000));
         install();
-        assertThat(follower.lessor.takeExpired(10)).isEmpty();
+        assertThat(follower.lessor.takeExpired(new Lessor.Time(1, 25_000), 10)).isEmpty();
 
-        follower.lessor.promote(3, () -> 0);
+        follower.lessor.promote(3, () -> 0, 0);
         Lease lease = Objects.requireNonNull(follower.lessor.find(1));
-        assertThat(follower.lessor.remainingMillis(lease)).isEqualTo(6000);
-        var _ = follower.apply(CommandType.LEASE_CLOCK, new LeaseCommand(0, 0, 25_000));
-        assertThat(follower.lessor.takeExpired(10)).containsExactly(new Lessor.Expiry(lease, 0));
+        assertThat(follower.lessor.takeExpired(new Lessor.Time(3, 25_000), 10))
+                .containsExactly(new Lessor.Expiry(lease, 0));
     }
 }

@@ -127,8 +127,12 @@ final class TestStateMachine implements AutoCloseable {
     }
 
     Result applyWithoutCommit(CommandType type, byte[] body) {
+        return applyWithoutCommit(entry(type, body));
+    }
+
+    Result applyWithoutCommit(ByteBuffer entry) {
         List<Result> results = new ArrayList<>();
-        applier.apply(index + 1, entry(type, body), results::add);
+        applier.apply(index + 1, entry, results::add);
         index++;
         return results.getFirst();
     }
@@ -138,7 +142,7 @@ final class TestStateMachine implements AutoCloseable {
         applier.apply(++index, CommandCodec.withTime(entry(type, body), millis).put(0, (byte) format));
     }
 
-    private static ByteBuffer entry(CommandType type, byte[] body) {
+    static ByteBuffer entry(CommandType type, byte[] body) {
         ByteBuffer entry =
                 ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.COMMAND_HEADER_BYTES + body.length);
         CommandCodec.writeEntryHeader(entry, EntryOrigin.NONE, 1);

@@ -18,7 +18,6 @@ class ExpiryWheelTest {
 
     private Lease lease(long id, long ttlSeconds) {
         Lease lease = new Lease(id, ttlSeconds, 0);
-        lease.restart(0);
         wheel.add(lease);
         return lease;
     }
@@ -56,12 +55,12 @@ class ExpiryWheelTest {
     }
 
     @Test
-    void reports_whether_a_deadline_may_fall_in_an_interval() {
+    void reports_whether_a_deadline_may_have_passed() {
         var _ = lease(1, 2);
-        assertThat(wheel.hasLeasesBetween(0, 2000)).isFalse();
-        assertThat(wheel.hasLeasesBetween(2000, 2000 + ExpiryWheel.SLOT_MILLIS)).isTrue();
-        assertThat(wheel.hasLeasesBetween(2000 + ExpiryWheel.SLOT_MILLIS, MINUTE))
-                .isFalse();
+        assertThat(wheel.isDue(2000)).isFalse();
+        assertThat(wheel.isDue(2000 + ExpiryWheel.SLOT_MILLIS)).isTrue();
+        assertThat(expired(MINUTE)).containsExactly(1L);
+        assertThat(wheel.isDue(10 * MINUTE)).isFalse();
     }
 
     @Test
@@ -100,7 +99,7 @@ class ExpiryWheelTest {
         wheel.add(lease);
         assertThat(expired(1999)).isEmpty();
         wheel.restart(500);
-        lease.restart(1000);
+        lease.extendFrom(1000);
         wheel.add(lease);
         assertThat(expired(2999)).isEmpty();
         assertThat(expired(MINUTE)).containsExactly(1L);

@@ -142,8 +142,8 @@ public final class ClientServices {
         RequestSizeLimit sizeLimit = new RequestSizeLimit(memberId, requests.maxRequestBytes());
         Duration electionTimeout = config.raft().electionTimeout();
         Duration maxDelay = config.maxThrottleDelay();
-        LeaseServer leases = new LeaseServer(
-                reads, writes, raft, registries, node.renewals::newRenewer, headers, observer, electionTimeout);
+        LeaseServer leases =
+                new LeaseServer(reads, writes, raft, registries, node.leaseRouter, headers, observer, electionTimeout);
         LockQueue locks = new LockQueue(reads, writes, shards, authView, leases, sizeLimit);
         Predicate<String> hasLeader = method -> method.equals(KEEP_ALIVE) ? raft.canRenewLeases() : raft.hasLeader();
         CallInterceptor interceptor =

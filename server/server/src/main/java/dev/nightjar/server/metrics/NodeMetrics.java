@@ -15,7 +15,7 @@ import dev.nightjar.server.node.WatchShards;
 import dev.nightjar.server.node.Watchdog.StorageFault;
 import dev.nightjar.server.node.datadir.DiskReserve;
 import dev.nightjar.server.node.proposal.ClusterClock;
-import dev.nightjar.server.node.proposal.LeaseExpirer;
+import dev.nightjar.server.node.proposal.LeaseProposer;
 import dev.nightjar.server.node.proposal.Proposer;
 import dev.nightjar.server.node.proposal.ReadBarrier;
 import dev.nightjar.wire.memory.Resource;
@@ -105,8 +105,8 @@ public final class NodeMetrics {
         }
     }
 
-    public static void bindCounts(Metrics metrics, OperationCounts counts, LeaseExpirer expirer) {
-        metrics.leasesExpired.bind(expirer::expiredCount);
+    public static void bindCounts(Metrics metrics, OperationCounts counts, LeaseProposer leaseProposer) {
+        metrics.leasesExpired.bind(leaseProposer::expiredCount);
         metrics.ranges.bind(counts.ranges::sum);
         metrics.puts.bind(counts.puts::sum);
         metrics.deletes.bind(counts.deletes::sum);

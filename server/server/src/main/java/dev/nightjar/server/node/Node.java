@@ -54,11 +54,12 @@ import dev.nightjar.server.node.membership.MembershipReconciler;
 import dev.nightjar.server.node.membership.MembershipRequests;
 import dev.nightjar.server.node.membership.ReplicaRole;
 import dev.nightjar.server.node.proposal.ClusterClock;
-import dev.nightjar.server.node.proposal.LeaseExpirer;
+import dev.nightjar.server.node.proposal.LeaseClock;
+import dev.nightjar.server.node.proposal.LeaseProposer;
+import dev.nightjar.server.node.proposal.LeaseRouter;
 import dev.nightjar.server.node.proposal.PendingProposals;
 import dev.nightjar.server.node.proposal.Proposer;
 import dev.nightjar.server.node.proposal.ReadBarrier;
-import dev.nightjar.server.node.proposal.RenewalRouter;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.server.peer.PeerQueries;
 import dev.nightjar.server.peer.RaftTransport;
@@ -114,8 +115,9 @@ public final class Node implements AutoCloseable {
     public final Proposer proposer;
     public final ReadPath reads;
     public final WritePath writes;
-    public final LeaseExpirer leaseExpirer;
-    public final RenewalRouter renewals;
+    public final LeaseClock leaseClock = new LeaseClock(System::nanoTime);
+    public final LeaseProposer leaseProposer;
+    public final LeaseRouter leaseRouter;
     public final MemberAdmin admin;
     public final ClusterAdmin cluster;
 
@@ -232,7 +234,12 @@ public final class Node implements AutoCloseable {
         maintenance = newMaintenance();
         retentionLimiter = new RetentionLimiter(maintenance::hasCompactionWaiters);
         events = new NodeEvents(
-                self, lessor, maintenance, start -> files.peerIdentities().onTermStarted(start), stopped);
+                self,
+                lessor,
+                this::promoteLessor,
+                maintenance,
+                start -> files.peerIdentities().onTermStarted(start),
+                stopped);
         watches = new WatchableStore(store.changes(), settings.watchLimits(), observers.watch());
         watchShards = new WatchShards(watches, threads.history, tasks, retentionLimiter, events::onError);
         Applier applier = new Applier(store, watches, registries, responseBudget, observers.apply());
@@ -255,11 +262,12 @@ public final class Node implements AutoCloseable {
         quota = newQuota();
         var limits = new Proposer.Limits(timeouts, settings.budget().backlogBytes());
         clock = new ClusterClock(self, settings.clock(), members::all, network, store::times);
-        var clocks = new Proposer.Clocks(lessor::timestamp, clock);
+        var clocks = new Proposer.Clocks(lessor, clock);
         proposer = new Proposer(pending, consensus, clocks, network, tasks, ticker, limits, quota);
         writes = new WritePath(proposer, stateLimit, quota, maintenance, automaticActions, ticker);
-        leaseExpirer = new LeaseExpirer(lessor, System::nanoTime, proposer::submitAsLeader, ticker);
-        renewals = new RenewalRouter(lessor, consensus, proposer, queries, tasks, election);
+        leaseProposer =
+                new LeaseProposer(lessor, System::nanoTime, proposer::submitAsLeader, this::confirmLeadership, ticker);
+        leaseRouter = new LeaseRouter(self, lessor, leaseProposer, consensus, queries, timeouts);
         commits = new CommitMonitor(consensus, queries, this::isWaitingForCommits, election.plus(election));
         BooleanSupplier hasLeader = () -> events.leader() != null;
         defragmenter = new Defragmenter(files, maintenance, consensus, hasLeader, proposer, ticker, tasks, observer);
@@ -276,6 +284,16 @@ public final class Node implements AutoCloseable {
         var statuses = new MemberStatusCollector(self, members::all, queries, this::localStatus, System::nanoTime);
         cluster = new ClusterAdmin(membership, statuses, network::connectedSinceNanos);
         raft = new RaftStatus(identity, consensus, members, lifecycle, events, watchdog, stateLimit);
+    }
+
+    private void promoteLessor(long term) {
+        registries
+                .lessor()
+                .promote(term, leaseClock::millis, settings.timing().election().toMillis());
+    }
+
+    private CompletableFuture<?> confirmLeadership(long term) {
+        return consensus.confirmLeadership(term, settings.requestTimeout());
     }
 
     private StoreMaintenance newMaintenance() {
@@ -372,7 +390,7 @@ public final class Node implements AutoCloseable {
         repeat(ticker, TICK_MILLIS, () -> quota.checkReaders(retentionLimiter));
         repeat(ticker, TIMEOUT_CHECK_MILLIS, proposer::expirePending);
         repeat(ticker, TICK_MILLIS, proposer::retryPending);
-        repeat(ticker, TICK_MILLIS, leaseExpirer::tick);
+        repeat(ticker, TICK_MILLIS, leaseProposer::tick);
         repeat(ticker, TICK_MILLIS, reconciler::tick);
         repeat(ticker, TICK_MILLIS, lifecycle::tick);
         repeat(ticker, TIMEOUT_CHECK_MILLIS, clock::checkSkew);

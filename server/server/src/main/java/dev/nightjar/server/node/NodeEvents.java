@@ -16,12 +16,13 @@ import dev.nightjar.server.node.maintenance.StoreMaintenance;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reacts to the state machine's events: it tracks leadership, starts and stops the lease clock, triggers maintenance
+ * Reacts to the state machine's events: it tracks leadership, promotes and demotes the lessor, triggers maintenance
  * and stops the member after a failure. Events arrive on the apply thread; the getters are thread-safe.
  */
 final class NodeEvents implements NodeStateMachine.Listener {
@@ -29,6 +30,7 @@ final class NodeEvents implements NodeStateMachine.Listener {
 
     private final MemberId self;
     private final Lessor lessor;
+    private final LongConsumer promoteLessor;
     private final StoreMaintenance maintenance;
     private final Consumer<TermStart> termListener;
     private final CompletableFuture<Throwable> stopped;
@@ -40,11 +42,13 @@ final class NodeEvents implements NodeStateMachine.Listener {
     NodeEvents(
             MemberId self,
             Lessor lessor,
+            LongConsumer promoteLessor,
             StoreMaintenance maintenance,
             Consumer<TermStart> termListener,
             CompletableFuture<Throwable> stopped) {
         this.self = self;
         this.lessor = lessor;
+        this.promoteLessor = promoteLessor;
         this.maintenance = maintenance;
         this.termListener = termListener;
         this.stopped = stopped;
@@ -76,10 +80,13 @@ final class NodeEvents implements NodeStateMachine.Listener {
         if (leader != null && !leader.equals(previous)) {
             leaderChanges.incrementAndGet();
         }
-        if (!status.isLeader()) {
-            lessor.demote();
-        } else if (lessor.leaderTerm() != status.term()) {
-            lessor.promote(status.term(), System::nanoTime);
+        // The lessor keeps its state within a term, which continues if a leadership transfer fails.
+        if (lessor.leaderTerm() != status.term()) {
+            if (status.isLeader()) {
+                promoteLessor.accept(status.term());
+            } else {
+                lessor.demote();
+            }
         }
         // These are etcd's messages, which tools search for.
         if (leader == null && previous != null) {

@@ -6,7 +6,6 @@ package dev.nightjar.server.node;
 
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusStatus;
-import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.server.node.Watchdog.StorageFault;
 import dev.nightjar.server.node.datadir.Identity;
@@ -67,13 +66,14 @@ public final class RaftStatus {
         return events.leader() != null && !watchdog.isLeftBehind();
     }
 
-    /** Returns whether renewals can reach a leader. A stalled follower still relays them, as that needs no disk. */
+    /** Returns whether this member is stalled while a quorum continues without it. */
+    public boolean isLeftBehind() {
+        return watchdog.isLeftBehind();
+    }
+
+    /** Returns whether renewals can reach a leader. A stalled member still relays them to a healthy quorum. */
     public boolean canRenewLeases() {
-        if (hasLeader()) {
-            return true;
-        }
-        MemberId leader = status().leader();
-        return leader != null && !leader.equals(identity.memberId());
+        return events.leader() != null || watchdog.isLeftBehind();
     }
 
     /** Returns whether this member does not vote, which includes a read replica. */

@@ -20,6 +20,6 @@ public enum PeerChannel {
     WRITES,
     /** Forwarded lease, alarm and membership commands, which must not queue behind client writes. */
     URGENT,
-    /** Infrequent requests; see {@link PeerQueries}. */
+    /** Lease renewals and other small requests; see {@link PeerQueries}. */
     QUERIES
 }

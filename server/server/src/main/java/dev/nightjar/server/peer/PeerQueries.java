@@ -15,7 +15,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Multiplexes infrequent peer requests over one channel. The first byte of a request identifies its {@link Topic}.
+ * Multiplexes small peer requests over one channel. The first byte of a request identifies its {@link Topic}.
  * Thread-safe.
  */
 public final class PeerQueries {
@@ -34,8 +34,10 @@ public final class PeerQueries {
         COMPACTION_HASH(3),
         /** The server version. */
         VERSION(4),
-        /** Lease renewals for the leader to append. */
+        /** Lease renewals for the leader. */
         RENEWALS(5),
+        /** The remaining time of leases, which only the leader knows. */
+        TIMES_TO_LIVE(6),
         /** A member removal or promotion that is forwarded to the leader. */
         VOTER_CHANGE(7),
         /** Whether the member has applied everything that was committed before the query. */

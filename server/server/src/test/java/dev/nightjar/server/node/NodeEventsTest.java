@@ -18,6 +18,7 @@ import dev.nightjar.server.node.maintenance.StoreMaintenance;
 import dev.nightjar.server.node.proposal.ManualScheduler;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -33,6 +34,7 @@ final class NodeEventsTest {
     Path directory;
 
     private MvccStore store;
+    private Lessor lessor;
     private NodeEvents events;
 
     @BeforeEach
@@ -47,8 +49,9 @@ final class NodeEventsTest {
                 e -> false,
                 () -> 0,
                 MaintenanceObserver.NONE);
+        lessor = new Lessor(store, new LeaseTable());
         events = new NodeEvents(
-                ONE, new Lessor(store, new LeaseTable()), maintenance, _ -> {}, new CompletableFuture<>());
+                ONE, lessor, term -> lessor.promote(term, () -> 0, 0), maintenance, _ -> {}, new CompletableFuture<>());
     }
 
     @AfterEach
@@ -70,5 +73,16 @@ final class NodeEventsTest {
         assertThat(changesAfter(2, TWO)).isEqualTo(2);
         assertThat(changesAfter(2, null)).isEqualTo(2);
         assertThat(changesAfter(3, TWO)).isEqualTo(3);
+    }
+
+    @Test
+    void lessor_remembers_its_entries_in_flight_after_a_failed_transfer() {
+        var _ = changesAfter(1, ONE);
+        var _ = lessor.beginAppend(1, new Lessor.Changes(List.of(7L), List.of()));
+        var _ = changesAfter(1, null);
+        var _ = changesAfter(1, ONE);
+        assertThat(lessor.renew(new Lessor.Barrier(1, false), 7)).isEqualTo(Lessor.RETRY);
+        var _ = changesAfter(2, TWO);
+        assertThat(lessor.leaderTerm()).isZero();
     }
 }

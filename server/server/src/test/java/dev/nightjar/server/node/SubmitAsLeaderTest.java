@@ -51,7 +51,7 @@ class SubmitAsLeaderTest {
             assertThat(submit(successor, CommandType.LEASE_GRANT, new LeaseCommand(LEASE, 600, Lessor.NO_TIME)))
                     .isInstanceOf(Result.Leased.class);
             Lease lease = Objects.requireNonNull(successor.registries.lessor().find(LEASE));
-            assertThat(lease.recordedMillis()).as("stamped by the leader").isPositive();
+            assertThat(lease.recordedMillis()).as("stamped by the leader").isNotNegative();
             LeaseCommand expiry = new LeaseCommand(LEASE, 0, lease.recordedMillis());
 
             deposed.consensus.transferLeadership(second).join();

@@ -119,11 +119,13 @@ final class ClusterLeaseTest {
         attach(api, "brief", shortLease);
         long longLease = api.grant(60);
         Await.until("the TTL has decreased", TIMEOUT, () -> api.timeToLive(longLease) <= 56);
+        long killedNanos = System.nanoTime();
         cluster.server(leader).kill();
         var _ = cluster.leader();
+        var _ = api.put("after", "the election"); // until then, etcd may fail a lookup with "leader changed"
         long remainingTtl = api.timeToLive(longLease);
-        // A new etcd leader resets every lease to its full TTL.
-        assertThat(remainingTtl).isBetween(40L, kind == ServerKind.NIGHTJAR ? 58L : 60L);
+        long elapsedSeconds = Duration.ofNanos(System.nanoTime() - killedNanos).toSeconds();
+        assertThat(remainingTtl).as("restarted by the new leader").isBetween(59 - elapsedSeconds, 60L);
         Await.until(
                 "the short lease expires",
                 TIMEOUT,

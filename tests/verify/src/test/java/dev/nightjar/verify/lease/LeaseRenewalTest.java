@@ -12,7 +12,6 @@ import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
 import dev.nightjar.api.etcdserverpb.LeaseGrantResponse;
 import dev.nightjar.api.etcdserverpb.LeaseKeepAliveResponse;
 import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
-import dev.nightjar.verify.driver.ApiClient;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.KeepAliveCall;
@@ -24,7 +23,6 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -124,34 +122,6 @@ class LeaseRenewalTest {
                 assertThat(call.next().getTTL()).isEqualTo(HERD_TTL_SECONDS);
             }
             call.close();
-        }
-    }
-
-    @Test
-    void acknowledged_renewals_survive_a_kill() {
-        // etcd resets every TTL on restart.
-        Assumptions.assumeTrue(fresh.kind().isNightjar());
-        grantHerd();
-        Await.until(
-                "part of the TTL has elapsed",
-                Duration.ofMinutes(1),
-                () -> fresh.api().timeToLive(LEASES_PER_STREAM + 1) < HERD_TTL_SECONDS - 5);
-        try (KeepAliveCall call = KeepAliveCall.open(fresh.api())) {
-            for (int lease = 1; lease <= LEASES_PER_STREAM; lease++) {
-                call.send(lease);
-            }
-            for (int lease = 1; lease <= LEASES_PER_STREAM; lease++) {
-                assertThat(call.next().getTTL()).isEqualTo(HERD_TTL_SECONDS);
-            }
-        }
-        fresh.server().kill();
-        fresh.server().start();
-        try (ApiClient api = new ApiClient(fresh.server().endpoint())) {
-            for (int lease = 1; lease <= LEASES_PER_STREAM; lease += 50) {
-                long renewed = api.timeToLive(lease);
-                long notRenewed = api.timeToLive(LEASES_PER_STREAM + 1); // read last, so that a delay only lowers it
-                assertThat(renewed).isGreaterThan(notRenewed + 2);
-            }
         }
     }
 

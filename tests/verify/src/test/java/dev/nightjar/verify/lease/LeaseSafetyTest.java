@@ -9,8 +9,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.common.util.concurrent.ListenableFuture;
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
+import dev.nightjar.api.etcdserverpb.MoveLeaderRequest;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.PutResponse;
+import dev.nightjar.api.etcdserverpb.StatusRequest;
+import dev.nightjar.server.FaultHooks;
 import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.verify.driver.ApiClient;
@@ -18,6 +21,7 @@ import dev.nightjar.verify.driver.KeepAliveCall;
 import java.net.URI;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.Future;
@@ -79,24 +83,55 @@ final class LeaseSafetyTest {
     }
 
     @Test
-    void holder_keeps_its_lock_during_a_leader_disk_stall() throws Exception {
-        try (ContendedLock lock = lockHeldThrough(follower, TTL_SECONDS)) {
+    void holders_keep_their_locks_while_a_stalled_leader_gives_way() throws Exception {
+        try (ContendedLock lock = lockHeldThrough(follower, TTL_SECONDS);
+                ContendedLock atLeader = lockHeldThrough(leader, TTL_SECONDS)) {
             cluster.member(leader).disk().freeze();
+            var _ = clients.get(leader).asyncKv().put(ApiClient.putRequest("key", ByteString.EMPTY));
+            assertThat(cluster.leader(leader)).isNotEqualTo(leader);
             lock.assertHeldFor(faultDuration(TTL_SECONDS));
-            cluster.member(leader).disk().repair();
-            lock.assertHeldFor(Duration.ofSeconds(1));
+            atLeader.assertHeldFor(Duration.ZERO);
+            atLeader.assertRenewalsAreAcknowledged();
             lock.assertExpiresAfterItsTtl();
         }
     }
 
     @Test
-    void holder_keeps_its_lock_during_a_follower_disk_stall() {
-        try (ContendedLock lock = lockHeldThrough(follower, TTL_SECONDS)) {
-            cluster.member(follower).disk().freeze();
-            lock.assertHeldFor(
-                    faultDuration(TTL_SECONDS).plusSeconds(2)); // the member detects the stall after two seconds
-            lock.assertRenewalsAreAcknowledged();
+    void stalled_follower_finds_the_next_leader() {
+        long lease = clients.get(follower).grant(60);
+        cluster.member(follower).disk().freezeStore();
+        var _ = clients.get(leader).put("key", "blocks the apply thread, which reports elections");
+        long successor = clients.get(otherFollower)
+                .maintenance()
+                .status(StatusRequest.getDefaultInstance())
+                .getHeader()
+                .getMemberId();
+        var _ = clients.get(leader)
+                .maintenance()
+                .moveLeader(
+                        MoveLeaderRequest.newBuilder().setTargetID(successor).build());
+        try (KeepAliveCall renewals = KeepAliveCall.open(clients.get(follower))) {
+            assertThat(renewals.renew(lease)).isEqualTo(60);
         }
+    }
+
+    @Test
+    void renewal_of_a_long_lease_survives_the_leader() {
+        ApiClient api = clients.get(follower);
+        long renewed = api.grant(3600);
+        long abandoned = api.grant(3600);
+        FaultHooks hooks =
+                Objects.requireNonNull(cluster.member(leader).server()).faultHooks();
+        assertThat(hooks.advanceLeaseClockTo(hooks.leaseClockMillis() + 1_800_000)
+                        .join())
+                .isTrue();
+        try (KeepAliveCall renewals = KeepAliveCall.open(api)) {
+            assertThat(renewals.renew(renewed)).isEqualTo(3600);
+        }
+        cluster.member(leader).kill();
+        var _ = cluster.leader(leader);
+        assertThat(api.timeToLive(renewed)).isBetween(3500L, 3600L);
+        assertThat(api.timeToLive(abandoned)).isBetween(1800L, 2100L);
     }
 
     @Test

@@ -27,7 +27,7 @@ final class MergeJob {
     /** The retry delay for a merge that found the disk full. */
     private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** The longest wait of the apply thread per batch, which is short enough for reads and lease renewals. */
+    /** The longest wait of the apply thread per batch, which is short enough for reads. */
     private static final long MAX_WRITE_STALL_MILLIS = 100;
 
     static final int MAX_WAITERS = 100;

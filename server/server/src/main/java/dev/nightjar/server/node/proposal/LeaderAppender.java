@@ -9,7 +9,7 @@ import dev.nightjar.consensus.Proposal;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandCodec;
-import dev.nightjar.core.apply.LeaseTimestamps;
+import dev.nightjar.core.apply.LeaseEntry;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.server.node.proposal.Proposer.Clocks;
 import java.nio.ByteBuffer;
@@ -22,8 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Appends entries to this member's log while it is the leader, after setting their time and stamping their lease
- * commands with the lease clock. Every entry passes through here, whichever member proposed it; {@link Lessor} explains why. Thread-safe.
+ * Appends entries to this member's log while it is the leader, after setting their time and announcing their lease
+ * commands to the lessor. Every entry passes through here, whichever member proposed it; {@link Lessor} explains why. Thread-safe.
  *
  * <p>Entries with lease commands are stamped and appended one at a time, so the timestamps of a term are in log order.
  * The thread that finds the queue empty drains it, because a lock could deadlock with JRaft's.
@@ -32,7 +32,8 @@ final class LeaderAppender {
     private static final Logger LOG = LoggerFactory.getLogger(LeaderAppender.class);
 
     private final Consensus consensus;
-    private final Clocks clocks;
+    private final Lessor lessor;
+    private final ClusterClock clock;
     private final Executor callbackExecutor;
     private final Queue<Runnable> queue = new ConcurrentLinkedQueue<>();
     private final AtomicInteger queued = new AtomicInteger();
@@ -56,21 +57,42 @@ final class LeaderAppender {
         }
     }
 
+    /**
+     * The proposal of an entry with lease commands.
+     *
+     * @param endAppend must run once the entry has been applied and published
+     */
+    record LeaseProposal(Proposal delegate, Runnable endAppend) implements Proposal {
+        @Override
+        public boolean isUrgent() {
+            return delegate.isUrgent();
+        }
+
+        @Override
+        public void onFailure(ProposalFailure failure) {
+            if (failure == ProposalFailure.NOT_LEADER || failure == ProposalFailure.OVERLOADED) {
+                endAppend.run(); // otherwise the entry may be committed, and counts for what is left of the term
+            }
+            delegate.onFailure(failure);
+        }
+    }
+
     LeaderAppender(Consensus consensus, Clocks clocks, Executor callbackExecutor) {
         this.consensus = consensus;
-        this.clocks = clocks;
+        this.lessor = clocks.lease();
+        this.clock = clocks.wall();
         this.callbackExecutor = callbackExecutor;
     }
 
     /** Appends an entry, which it may modify, with the contract of {@link Consensus#propose}. */
     void append(ByteBuffer proposed, long term, Proposal proposal) {
-        ByteBuffer entry = CommandCodec.withTime(proposed, clocks.wall().millis());
-        LeaseTimestamps timestamps = new LeaseTimestamps(entry);
-        if (timestamps.isEmpty()) {
+        ByteBuffer entry = CommandCodec.withTime(proposed, clock.millis());
+        LeaseEntry commands = new LeaseEntry(entry);
+        if (commands.isEmpty()) {
             consensus.propose(entry, term, proposal);
             return;
         }
-        queue.add(() -> stampAndAppend(timestamps, term, proposal));
+        queue.add(() -> stampAndAppend(commands, term, proposal));
         if (queued.getAndIncrement() == 0) {
             do {
                 queue.remove().run();
@@ -78,17 +100,19 @@ final class LeaderAppender {
         }
     }
 
-    private void stampAndAppend(LeaseTimestamps timestamps, long term, Proposal proposal) {
-        long millis = clocks.lease().applyAsLong(term);
+    private void stampAndAppend(LeaseEntry commands, long term, Proposal proposal) {
+        Lessor.Changes changes = commands.changes();
+        long millis = lessor.beginAppend(term, changes);
         if (millis == Lessor.NO_TIME) {
             reject(proposal);
             return;
         }
+        Proposal tracked = new LeaseProposal(proposal, () -> lessor.endAppend(term, changes));
         try {
-            consensus.propose(timestamps.stamp(millis), term, proposal);
+            consensus.propose(commands.stamp(millis), term, tracked);
         } catch (RuntimeException e) { // an oversized entry from a peer must not stop the queue
             LOG.atWarn().setCause(e).log("failed to propose an entry");
-            reject(proposal);
+            reject(tracked);
         }
     }
 

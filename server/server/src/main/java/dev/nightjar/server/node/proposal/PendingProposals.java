@@ -12,6 +12,7 @@ import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.mvcc.ResponseBudget;
 import dev.nightjar.server.node.proposal.LeaderAppender.LeaderProposal;
+import dev.nightjar.server.node.proposal.LeaderAppender.LeaseProposal;
 import dev.nightjar.server.node.proposal.ProposalBatch.State;
 import dev.nightjar.server.node.proposal.ProposalRouter.ForwardedProposal;
 import java.nio.ByteBuffer;
@@ -39,6 +40,7 @@ public final class PendingProposals {
     private final ConcurrentHashMap<Long, ProposalBatch> batches = new ConcurrentHashMap<>();
 
     private final List<ProposalBatch> claimed = new ArrayList<>();
+    private final List<Runnable> leaseEntries = new ArrayList<>();
     private IdentityHashMap<Executor, List<Completion>> completions = new IdentityHashMap<>();
 
     private record Completion(PendingWrite write, Result result) {}
@@ -76,6 +78,10 @@ public final class PendingProposals {
      * @return the receiver of the results of the entry's commands, in order, or null if no write waits for them
      */
     public @Nullable Consumer<Result> claim(ByteBuffer entry, @Nullable Proposal proposal) {
+        if (proposal instanceof LeaseProposal(Proposal delegate, Runnable endAppend)) {
+            leaseEntries.add(endAppend);
+            return claim(entry, delegate);
+        }
         if (proposal instanceof LeaderProposal(List<PendingWrite> writes)) {
             return collector(writes);
         }
@@ -107,6 +113,8 @@ public final class PendingProposals {
 
     /** Delivers the collected results with one task per event loop. Called after the store has committed them. */
     public void dispatchResults() {
+        leaseEntries.forEach(Runnable::run);
+        leaseEntries.clear();
         if (completions.isEmpty()) {
             return;
         }

@@ -41,8 +41,6 @@ final class ProposalBatch {
         DATA,
         /** Lease grants and revocations. */
         LEASE,
-        /** Renewals, expiries and the lease clock, which have deadlines. */
-        LEASE_TIME,
         /** Membership, alarms and versions. */
         CLUSTER;
 
@@ -50,7 +48,6 @@ final class ProposalBatch {
             return switch (type) {
                 case PUT, DELETE_RANGE, TXN, COMPACTION, AUTH -> DATA;
                 case LEASE_GRANT, LEASE_REVOKE -> LEASE;
-                case LEASE_RENEW, LEASE_EXPIRE, LEASE_CLOCK -> LEASE_TIME;
                 default -> CLUSTER;
             };
         }

@@ -6,6 +6,7 @@ package dev.nightjar.server.node.proposal;
 
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.core.ApiError;
+import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.server.node.proposal.LeaderAppender.LeaderProposal;
 import dev.nightjar.server.node.proposal.ProposalBatch.ProposalClass;
 import dev.nightjar.server.peer.PeerChannel;
@@ -18,7 +19,6 @@ import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.Consumer;
-import java.util.function.LongUnaryOperator;
 
 /**
  * The entry point for all writes to the Raft log. Thread-safe.
@@ -41,8 +41,8 @@ public final class Proposer {
     /** The election timeout, and how long a request may wait for Raft. */
     public record Timeouts(Duration election, Duration request) {}
 
-    /** @param lease returns the timestamp for an entry of a term, see {@link dev.nightjar.core.lease.Lessor#timestamp} */
-    public record Clocks(LongUnaryOperator lease, ClusterClock wall) {}
+    /** The sources of an entry's times. */
+    public record Clocks(Lessor lease, ClusterClock wall) {}
 
     /** @param bytesInFlight the limit on data writes that are in flight */
     public record Limits(Timeouts timeouts, long bytesInFlight) {}

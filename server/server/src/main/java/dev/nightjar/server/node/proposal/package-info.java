@@ -7,8 +7,8 @@
  * This corresponds to {@code processInternalRaftRequest} and {@code linearizableReadLoop} in etcd's
  * {@code v3_server.go}.
  *
- * <p>Start at {@link dev.nightjar.server.node.proposal.Proposer}. Lease renewals and expiries take shortcuts, see
- * {@link dev.nightjar.server.node.proposal.RenewalRouter} and {@link dev.nightjar.server.node.proposal.LeaseExpirer}.
+ * <p>Start at {@link dev.nightjar.server.node.proposal.Proposer}. For lease renewals and expiries, see
+ * {@link dev.nightjar.server.node.proposal.LeaseRouter} and {@link dev.nightjar.server.node.proposal.LeaseProposer}.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.server.node.proposal;

@@ -9,13 +9,11 @@ import dev.nightjar.api.etcdserverpb.LeaseKeepAliveRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.auth.Access;
-import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.server.node.RaftStatus;
 import dev.nightjar.server.node.ReadPath;
-import dev.nightjar.server.node.proposal.RenewalRouter.LeaseRenewer;
+import dev.nightjar.server.node.proposal.LeaseBatcher;
 import dev.nightjar.server.rpc.Authorization;
-import dev.nightjar.server.rpc.CallTasks;
 import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.ProtoEncoding;
 import dev.nightjar.server.rpc.RequestObserver;
@@ -25,24 +23,31 @@ import dev.nightjar.wire.memory.CallAccount;
 import dev.nightjar.wire.memory.RequestReservation;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
-import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.List;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Serves one {@code Lease.LeaseKeepAlive} stream. Confined to the call's event loop.
  *
- * <p>Each renewal waits for either a log entry or a read barrier; {@link Lessor} explains which. Responses are sent in
- * request order, so a pending renewal delays those behind it.
+ * <p>Renewals are authorized here and served by the leader. Responses are sent in request order, as in etcd, unless a
+ * renewal that waits for the log would make the client give up its other leases.
  */
 final class KeepAliveStream implements RawCall.Listener {
     /** Reading pauses while this many responses are queued. */
     private static final int MAX_PENDING = 1000;
 
-    /** A later barrier is useless, because the lease's last log entry no longer covers the renewal by then. */
-    private static final Duration BARRIER_TIMEOUT = Duration.ofSeconds(1);
+    /** A response waits for earlier ones for a quarter of its TTL, and at most this long. */
+    private static final long MAX_ORDER_WAIT_MILLIS = 2000;
 
-    /** The heap of a pending renewal with its barrier or proposal. */
+    /** The heap of a pending renewal with its barrier or timer. */
     private static final int RENEWAL_BYTES = 256;
+
+    /** Passes for root, and for everybody while authentication is disabled. */
+    private static final Authorization.Check ALL_KEYS =
+            permissions -> permissions.view().checkRoot(permissions.caller());
 
     private static final int TAG_ID = 0x10;
     private static final int TAG_TTL = 0x18;
@@ -55,7 +60,7 @@ final class KeepAliveStream implements RawCall.Listener {
     private final ReadPath reads;
     private final RaftStatus raft;
     private final Lessor lessor;
-    private final LeaseRenewer renewer;
+    private final LeaseBatcher renewer;
     private final HeaderWriter headers;
     private final RequestObserver observer;
     private final Authorization authorization;
@@ -69,9 +74,7 @@ final class KeepAliveStream implements RawCall.Listener {
         private final long id;
         private final long revision;
         private long ttlSeconds = PENDING;
-
-        /** Whether the lookup follows a read barrier, and therefore sees everything acknowledged before the request. */
-        private boolean afterBarrier;
+        private @Nullable Future<?> orderTimeout;
 
         Renewal(long id, long revision) {
             this.id = id;
@@ -83,13 +86,13 @@ final class KeepAliveStream implements RawCall.Listener {
         }
     }
 
-    /** @param renewer batches the logged renewals of the call's event loop */
+    /** @param renewer batches the renewals of the call's event loop */
     KeepAliveStream(
             RawCall call,
             ReadPath reads,
             RaftStatus raft,
             Lessor lessor,
-            LeaseRenewer renewer,
+            LeaseBatcher renewer,
             HeaderWriter headers,
             RequestObserver observer,
             Authorization authorization) {
@@ -122,11 +125,11 @@ final class KeepAliveStream implements RawCall.Listener {
             return;
         }
         Renewal renewal = new Renewal(id, reads.store().publishedRevision());
-        renew(renewal);
-        if (pending.isEmpty() && !renewal.isPending()) {
-            send(renewal);
+        pending.add(renewal);
+        if (lessor.find(id) == null && authorization.check(ALL_KEYS) != null) {
+            authorizeAfterBarrier(renewal);
         } else {
-            pending.add(renewal);
+            renew(renewal);
         }
         updateReading();
     }
@@ -144,90 +147,53 @@ final class KeepAliveStream implements RawCall.Listener {
         return denied != null;
     }
 
-    private void renew(Renewal renewal) {
-        Lease lease = lessor.find(renewal.id);
-        if (lease == null) {
-            onLeaseNotFound(renewal);
-        } else if (!lessor.extend(lease)) {
-            propose(renewal);
-        } else if (renewal.afterBarrier) {
-            complete(renewal, lease.ttlSeconds());
-        } else {
-            confirmWithBarrier(renewal);
-        }
-    }
-
-    /** Precedes a renewal from memory: this member may have been deposed, or may not have applied a revocation yet. */
-    private void confirmWithBarrier(Renewal renewal) {
-        request.addTasks(1);
-        reads.barrier().await(call.eventLoop(), BARRIER_TIMEOUT, error -> {
-            request.addTasks(-1);
-            if (error == null) {
-                renewal.afterBarrier = true;
-                retry(renewal);
-            } else if (!closed) {
-                propose(renewal);
-            }
-        });
-    }
-
-    /** Reports a missing lease only after a read barrier, because another member may just have granted it. */
-    private void onLeaseNotFound(Renewal renewal) {
-        if (renewal.afterBarrier) {
-            renewal.ttlSeconds = 0;
+    /** The permission depends on the lease's keys, and another member may just have granted the lease. */
+    private void authorizeAfterBarrier(Renewal renewal) {
+        if (raft.isLeftBehind()) {
+            fail(ApiError.TIMEOUT); // at once, so that the client reaches another member in time
             return;
         }
-        renewal.afterBarrier = true;
         request.addTasks(1);
-        reads.barrier().await(call.eventLoop(), error -> {
+        reads.barrier().await(call.eventLoop(), failure -> {
             request.addTasks(-1);
+            if (closed) {
+                return;
+            }
+            ApiError error = failure != null ? failure : authorization.check(renewPermission(renewal.id));
             if (error == null) {
-                retry(renewal);
+                renew(renewal);
             } else {
                 finish(leaderErrorStatus(raft, error));
             }
         });
     }
 
-    private void complete(Renewal renewal, long ttlSeconds) {
-        renewal.ttlSeconds = ttlSeconds;
-        if (ttlSeconds > 0) {
-            observer.onLeaseRenewed();
-        }
-    }
-
-    private void propose(Renewal renewal) {
+    private void renew(Renewal renewal) {
         request.addTasks(1);
-        renewer.renew(renewal.id, (ttlSeconds, error) -> {
+        renewer.submit(renewal.id, (ttlSeconds, error) -> {
             request.addTasks(-1);
-            if (error == null) {
-                complete(renewal, ttlSeconds);
-                flush();
-            } else if (error == ApiError.TOO_MANY_REQUESTS) {
-                CallTasks.retryLater(call, () -> retry(renewal));
-            } else {
-                finish(leaderErrorStatus(raft, error));
+            if (error != null) {
+                fail(error);
+                return;
             }
+            if (ttlSeconds == Lessor.NOT_FOUND) {
+                renewal.ttlSeconds = 0;
+            } else {
+                renewal.ttlSeconds = ttlSeconds;
+                observer.onLeaseRenewed();
+                if (!closed && !renewal.equals(pending.peek())) {
+                    long millis = Math.min(1000 * ttlSeconds / 4, MAX_ORDER_WAIT_MILLIS);
+                    renewal.orderTimeout =
+                            call.eventLoop().schedule(this::flushOutOfOrder, millis, TimeUnit.MILLISECONDS);
+                }
+            }
+            flush();
         });
     }
 
     /** Maps a timeout to etcd's "no leader" error if this member has no leader. */
     static Status leaderErrorStatus(RaftStatus raft, ApiError error) {
-        return Statuses.status(error == ApiError.TIMEOUT && !raft.hasLeader() ? ApiError.NO_LEADER : error);
-    }
-
-    private void retry(Renewal renewal) {
-        if (closed) {
-            return;
-        }
-        // The lease, or keys attached to it, may have appeared since the renewal was authorized.
-        ApiError denied = authorization.check(renewPermission(renewal.id));
-        if (denied != null) {
-            finish(Statuses.status(denied));
-            return;
-        }
-        renew(renewal);
-        flush();
+        return Statuses.status(error == ApiError.TIMEOUT && !raft.canRenewLeases() ? ApiError.NO_LEADER : error);
     }
 
     private void flush() {
@@ -241,7 +207,23 @@ final class KeepAliveStream implements RawCall.Listener {
         finishIfDone();
     }
 
+    private void flushOutOfOrder() {
+        List<Renewal> done =
+                pending.stream().filter(renewal -> !renewal.isPending()).toList();
+        pending.removeIf(renewal -> !renewal.isPending());
+        done.forEach(this::send);
+        flush();
+    }
+
+    private void fail(ApiError error) {
+        flushOutOfOrder();
+        finish(leaderErrorStatus(raft, error));
+    }
+
     private void send(Renewal renewal) {
+        if (renewal.orderTimeout != null) {
+            renewal.orderTimeout.cancel(false);
+        }
         ByteBuf out = call.buffer(
                 ProtoEncoding.PREFIX_BYTES + HeaderWriter.MAX_BYTES + 2 * (1 + ProtoEncoding.MAX_VARINT_BYTES));
         headers.write(ProtoEncoding.beginFrame(out), renewal.revision);

@@ -30,7 +30,8 @@ import dev.nightjar.server.node.RaftStatus;
 import dev.nightjar.server.node.ReadPath;
 import dev.nightjar.server.node.WritePath;
 import dev.nightjar.server.node.maintenance.StateGrowth;
-import dev.nightjar.server.node.proposal.RenewalRouter.LeaseRenewer;
+import dev.nightjar.server.node.proposal.LeaseBatcher;
+import dev.nightjar.server.node.proposal.LeaseRouter;
 import dev.nightjar.server.rpc.AccessPolicy;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.HeaderWriter;
@@ -39,20 +40,17 @@ import dev.nightjar.server.rpc.ProtoEncoding;
 import dev.nightjar.server.rpc.RequestObserver;
 import dev.nightjar.server.rpc.UnaryCall;
 import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.memory.RequestReservation;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
-import io.netty.channel.EventLoop;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.TreeSet;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -74,12 +72,11 @@ public final class LeaseServer implements MethodRegistry.Service {
     private final WritePath writes;
     private final RaftStatus raft;
     private final Registries registries;
-    private final Function<Executor, LeaseRenewer> newRenewer;
+    private final LeaseRouter router;
     private final Lessor lessor;
     private final HeaderWriter headers;
     private final RequestObserver observer;
     private final long minTtlSeconds;
-    private final ConcurrentHashMap<EventLoop, LeaseRenewer> renewers = new ConcurrentHashMap<>();
 
     /** @param electionTimeout determines the minimum TTL, so that a lease outlasts an election */
     public LeaseServer(
@@ -87,7 +84,7 @@ public final class LeaseServer implements MethodRegistry.Service {
             WritePath writes,
             RaftStatus raft,
             Registries registries,
-            Function<Executor, LeaseRenewer> newRenewer,
+            LeaseRouter router,
             HeaderWriter headers,
             RequestObserver observer,
             Duration electionTimeout) {
@@ -95,7 +92,7 @@ public final class LeaseServer implements MethodRegistry.Service {
         this.writes = writes;
         this.raft = raft;
         this.registries = registries;
-        this.newRenewer = newRenewer;
+        this.router = router;
         this.lessor = registries.lessor();
         this.headers = headers;
         this.observer = observer;
@@ -180,27 +177,38 @@ public final class LeaseServer implements MethodRegistry.Service {
     }
 
     private RawCall.Listener leaseKeepAlive(RawCall call, Authorization authorization) {
-        LeaseRenewer renewer = renewers.computeIfAbsent(call.eventLoop(), newRenewer);
+        LeaseBatcher renewer = router.batcher(LeaseRouter.Operation.RENEW, call.eventLoop());
         return new KeepAliveStream(call, reads, raft, lessor, renewer, headers, observer, authorization);
     }
 
-    /** Waits for a read barrier, because another member may just have granted the lease. */
+    /** Asks the leader for the remaining time, and reads the rest locally after a read barrier. */
     private void leaseTimeToLive(UnaryCall call, LeaseTimeToLiveRequest request) {
-        reads.barrier().await(call.eventLoop(), error -> {
-            if (error != null) {
-                call.finish(KeepAliveStream.leaderErrorStatus(raft, error));
-            } else if (call.reauthorize()) {
-                call.runStep(() -> respondTimeToLive(call, request));
-            }
-        });
+        RequestReservation memory = call.raw().memory().request();
+        memory.addTasks(1);
+        Consumer<ApiError> onError = error -> call.finish(KeepAliveStream.leaderErrorStatus(raft, error));
+        router.batcher(LeaseRouter.Operation.TIME_TO_LIVE, call.eventLoop())
+                .submit(request.getID(), (seconds, failure) -> {
+                    memory.addTasks(-1);
+                    if (failure != null) {
+                        onError.accept(failure);
+                        return;
+                    }
+                    reads.barrier().await(call.eventLoop(), error -> {
+                        if (error != null) {
+                            onError.accept(error);
+                        } else if (call.reauthorize()) {
+                            call.runStep(() -> respondTimeToLive(call, request, seconds));
+                        }
+                    });
+                });
     }
 
-    private void respondTimeToLive(UnaryCall call, LeaseTimeToLiveRequest request) {
-        Lease lease = lessor.find(request.getID());
+    private void respondTimeToLive(UnaryCall call, LeaseTimeToLiveRequest request, long remainingSeconds) {
+        Lease lease = remainingSeconds == Lessor.NOT_FOUND ? null : lessor.find(request.getID());
         LeaseTimeToLiveResponse.Builder response = LeaseTimeToLiveResponse.newBuilder()
                 .setHeader(headers.message(reads.store().publishedRevision()))
                 .setID(request.getID())
-                .setTTL(lease == null ? TTL_NOT_FOUND : remainingSeconds(lease))
+                .setTTL(lease == null ? TTL_NOT_FOUND : Math.min(remainingSeconds, lease.ttlSeconds()))
                 .setGrantedTTL(lease == null ? 0 : lease.ttlSeconds());
         if (lease == null || !request.getKeys()) {
             call.respond(response.build());
@@ -220,11 +228,6 @@ public final class LeaseServer implements MethodRegistry.Service {
             keys.clear();
             return message;
         });
-    }
-
-    /** Clients assume that this never exceeds the granted TTL, although a lease may last slightly longer. */
-    private long remainingSeconds(Lease lease) {
-        return Math.clamp(lessor.remainingMillis(lease) / 1000, 0, lease.ttlSeconds());
     }
 
     private void leaseLeases(UnaryCall call) {
@@ -251,14 +254,14 @@ public final class LeaseServer implements MethodRegistry.Service {
                 .orElse(null);
     }
 
-    /** Lists the leases in order of expiry. */
+    /** Lists the leases in order of expiry, which only the leader knows exactly. */
     private LeaseLeasesResponse listLeases() {
-        record Remaining(long id, long millis) {}
+        record Deadline(long id, long millis) {}
         LeaseLeasesResponse.Builder response = LeaseLeasesResponse.newBuilder()
                 .setHeader(headers.message(reads.store().publishedRevision()));
         lessor.all().stream()
-                .map(lease -> new Remaining(lease.id(), lessor.remainingMillis(lease)))
-                .sorted(Comparator.comparingLong(Remaining::millis))
+                .map(lease -> new Deadline(lease.id(), lease.deadline()))
+                .sorted(Comparator.comparingLong(Deadline::millis))
                 .forEach(lease -> response.addLeases(LeaseStatus.newBuilder().setID(lease.id)));
         return response.build();
     }

@@ -194,6 +194,11 @@ final class LogModel {
         }
 
         @Override
+        public CompletableFuture<Boolean> confirmLeadership(long leaderTerm, Duration timeout) {
+            throw new UnsupportedOperationException();
+        }
+
+        @Override
         public ConsensusStatus status() {
             Member known = isLeader() ? this : leader;
             return new ConsensusStatus(

@@ -11,6 +11,9 @@ import dev.nightjar.consensus.Proposal;
 import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.lease.LeaseTable;
+import dev.nightjar.core.lease.Lessor;
+import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RevisionTimes;
 import dev.nightjar.server.node.TestNodes;
 import dev.nightjar.server.node.proposal.ProposalBatch.State;
@@ -55,9 +58,9 @@ public final class ManualProposer {
         return PendingWrite.encodeEntry(batch.origin(), batch.writes());
     }
 
-    static Proposer.Clocks clocks() {
+    static Proposer.Clocks clocks(MvccStore store) {
         return new Proposer.Clocks(
-                _ -> 0,
+                new Lessor(store, new LeaseTable()),
                 new ClusterClock(
                         new MemberId(1), InstantSource.system(), List::of, TestNodes.noNetwork(), RevisionTimes::new));
     }

@@ -11,9 +11,13 @@ import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandCodec;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.ResponseBudget;
+import dev.nightjar.server.TestStore;
 import dev.nightjar.server.node.TestNodes;
 import dev.nightjar.wire.testing.Polling;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,11 +28,16 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 final class ProposalBatcherTest {
     private static final long SECOND = 1_000_000_000L;
     private static final int MAX_BYTES_IN_FLIGHT = 8 << 20;
+
+    @AutoClose
+    private final MvccStore store;
 
     private final ManualEventLoop loop = new ManualEventLoop();
     private final List<ProposalBatch> sent = new ArrayList<>();
@@ -39,6 +48,10 @@ final class ProposalBatcherTest {
     private final ProposalBatcher batcher = new ProposalBatcher(
             proposals, sent::add, () -> nowNanos, timer, spaceGuard, MAX_BYTES_IN_FLIGHT, Duration.ofSeconds(1));
     private final List<Result> outcomes = new ArrayList<>();
+
+    ProposalBatcherTest(@TempDir Path directory) throws IOException {
+        store = TestStore.open(directory);
+    }
 
     private static PendingProposals newProposals() {
         return new PendingProposals(new MemberId(1), 0, new ResponseBudget(0));
@@ -171,15 +184,14 @@ final class ProposalBatcherTest {
         Proposer proposer = new Proposer(
                 proposals,
                 new LogModel(Runnable::run).member(0),
-                ManualProposer.clocks(),
+                ManualProposer.clocks(store),
                 TestNodes.noNetwork(),
                 Runnable::run,
                 timer,
                 new Proposer.Limits(new Proposer.Timeouts(Duration.ofSeconds(1), Duration.ofSeconds(7)), 128 << 20),
                 spaceGuard);
         byte[] body = new byte[40_000];
-        for (CommandType type :
-                List.of(CommandType.LEASE_GRANT, CommandType.PUT, CommandType.ALARM, CommandType.LEASE_RENEW)) {
+        for (CommandType type : List.of(CommandType.LEASE_GRANT, CommandType.PUT, CommandType.ALARM)) {
             outcomes.clear();
             proposer.submit(PendingWrite.of(type, body, loop, outcomes::add));
             loop.run();

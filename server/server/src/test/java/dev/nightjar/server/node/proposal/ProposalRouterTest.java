@@ -13,11 +13,15 @@ import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.Caller;
+import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.ResponseBudget;
+import dev.nightjar.server.TestStore;
 import dev.nightjar.server.peer.PeerChannel;
 import dev.nightjar.server.peer.PeerException;
 import dev.nightjar.server.peer.PeerNetwork;
+import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -26,8 +30,10 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Runs three members on a {@link LogModel} and a lossy network. */
 final class ProposalRouterTest {
@@ -41,6 +47,9 @@ final class ProposalRouterTest {
 
     private static final int COUNT_OFFSET = 1 + 2 * Long.BYTES;
 
+    @AutoClose
+    private final MvccStore store;
+
     private final List<Runnable> deferred = new ArrayList<>();
     private final List<Member> members = new ArrayList<>();
     private Random random = new Random(0);
@@ -49,6 +58,10 @@ final class ProposalRouterTest {
 
     private long nowNanos;
     private final List<PeerChannel> channels = new ArrayList<>();
+
+    ProposalRouterTest(@TempDir Path directory) throws IOException {
+        store = TestStore.open(directory);
+    }
 
     /** One member, from its batcher to its applied entries. */
     private final class Member implements PeerNetwork {
@@ -67,7 +80,7 @@ final class ProposalRouterTest {
             router = new ProposalRouter(
                     proposals,
                     log,
-                    new LeaderAppender(log, ManualProposer.clocks(), deferred::add),
+                    new LeaderAppender(log, ManualProposer.clocks(store), deferred::add),
                     this,
                     () -> nowNanos,
                     TIMEOUT);

@@ -66,6 +66,29 @@ class DegradedClusterTest {
         }
     }
 
+    /** Four links of 1 Mbit/s carry the put for longer than two TTLs. */
+    @Test
+    void every_member_keeps_leases_alive_while_a_large_put_fills_the_links() throws Exception {
+        try (ProxiedCluster cluster = new ProxiedCluster(ClusterSettings.of(5))) {
+            LocalCluster local = start(cluster);
+            Liveness.awaitService(local.members(), BOUND);
+            try (ApiClient api = new ApiClient(Liveness.endpoint(local.member(local.leader())))) {
+                List<Runnable> clients = new ArrayList<>();
+                for (LocalMember member : local.members()) {
+                    long lease = api.grant(LEASE_TTL_SECONDS);
+                    clients.add(() -> renewBeyondTtl(member, lease, new AtomicInteger()));
+                }
+                long revision = api.revision();
+                cluster.throttleAll(1_000_000);
+
+                var _ = api.asyncKv().put(ApiClient.putRequest("large", ByteString.copyFrom(new byte[1_400_000])));
+
+                Liveness.runConcurrently(clients);
+                assertThat(api.revision()).as("the put is still in flight").isEqualTo(revision);
+            }
+        }
+    }
+
     @ParameterizedTest
     @EnumSource(names = {"SHUTDOWN", "KILL", "ISOLATED"})
     void followers_with_slow_syncs_elect_a_leader(Fault leaderFailure) throws Exception {

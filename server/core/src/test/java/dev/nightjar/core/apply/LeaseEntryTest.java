@@ -13,7 +13,7 @@ import dev.nightjar.core.lease.Lessor;
 import java.nio.ByteBuffer;
 import org.junit.jupiter.api.Test;
 
-class LeaseTimestampsTest {
+class LeaseEntryTest {
     private static final Caller USER = new Caller("user", 3);
 
     private static ByteBuffer entry(long millis, long expiryMillis) {
@@ -33,12 +33,12 @@ class LeaseTimestampsTest {
     @Test
     void stamping_leaves_the_original_unchanged() {
         ByteBuffer entry = entry(Lessor.NO_TIME, 100);
-        assertThat(new LeaseTimestamps(entry).stamp(5000)).isEqualTo(entry(5000, 100));
+        assertThat(new LeaseEntry(entry).stamp(5000)).isEqualTo(entry(5000, 100));
         assertThat(entry).isEqualTo(entry(Lessor.NO_TIME, 100));
     }
 
     @Test
     void timestamps_of_the_sender_are_overwritten() {
-        assertThat(new LeaseTimestamps(entry(90_000, 100)).stamp(5000)).isEqualTo(entry(5000, 100));
+        assertThat(new LeaseEntry(entry(90_000, 100)).stamp(5000)).isEqualTo(entry(5000, 100));
     }
 }

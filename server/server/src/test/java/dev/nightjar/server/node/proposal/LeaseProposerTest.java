@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.lease.Lessor;
@@ -19,13 +20,15 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class LeaseExpirerTest {
+class LeaseProposerTest {
     private static final int LEASES = 1000;
 
     @TempDir
@@ -33,21 +36,23 @@ class LeaseExpirerTest {
 
     private final ArrayDeque<PendingWrite> log = new ArrayDeque<>();
     private final List<Long> terms = new ArrayList<>();
+    private CompletableFuture<Boolean> barrier = CompletableFuture.completedFuture(true);
     private long nanos;
     private MvccStore store;
     private Lessor lessor;
-    private LeaseExpirer expirer;
+    private LeaseProposer proposer;
 
     @BeforeEach
     void open() throws IOException {
         LeaseTable leases = new LeaseTable();
         store = TestStore.open(directory, leases);
         lessor = new Lessor(store, leases);
-        lessor.promote(1, () -> nanos);
-        expirer = new LeaseExpirer(lessor, () -> nanos, this::propose, Runnable::run);
+        lessor.promote(1, () -> nanos / 1_000_000, 0);
+        proposer = new LeaseProposer(lessor, () -> nanos, this::propose, _ -> barrier, Runnable::run);
         for (long id = 1; id <= LEASES; id++) {
             lessor.grant(id, 2, 0);
         }
+        lessor.startGranted();
     }
 
     @AfterEach
@@ -62,25 +67,9 @@ class LeaseExpirerTest {
     }
 
     /** Advances the clock without applying anything. */
-    private void stall(long millis) {
-        nanos += TimeUnit.MILLISECONDS.toNanos(millis);
-        expirer.tick();
-    }
-
-    /** Advances the clock and applies the resulting clock command. */
     private void advance(long millis) {
-        stall(millis);
-        applyClock(lessor.millis());
-    }
-
-    private void applyClock(long timestamp) {
-        for (PendingWrite write : List.copyOf(log)) {
-            if (write.type() == CommandType.LEASE_CLOCK) {
-                log.remove(write);
-                lessor.applyTimestamp(timestamp);
-                write.finish(new Result.Leased(1, 0));
-            }
-        }
+        nanos += TimeUnit.MILLISECONDS.toNanos(millis);
+        proposer.tick();
     }
 
     private long expiriesInFlight() {
@@ -90,76 +79,59 @@ class LeaseExpirerTest {
     }
 
     @Test
-    void timestamps_are_proposed_while_leases_exist() {
-        stall(400);
-        assertThat(log).isEmpty();
-        stall(200);
-        stall(200);
-        assertThat(log).extracting(PendingWrite::type).containsExactly(CommandType.LEASE_CLOCK);
-    }
-
-    @Test
-    void deadline_does_not_wait_for_the_next_regular_clock_command() {
+    void nothing_is_proposed_before_the_deadline() {
         advance(2000);
-        assertThat(expiriesInFlight()).isZero();
+        assertThat(log).isEmpty();
         advance(250);
         assertThat(expiriesInFlight()).isPositive();
     }
 
     @Test
-    void nothing_expires_until_a_timestamp_after_the_deadline_is_applied() {
-        stall(600);
-        stall(13_000);
-        applyClock(600);
-        assertThat(expiriesInFlight()).isZero();
-        advance(100);
-        assertThat(expiriesInFlight()).isPositive();
+    void leader_without_a_quorum_decides_no_expiry() {
+        barrier = new CompletableFuture<>();
+        advance(5000);
+        barrier.completeExceptionally(new TimeoutException());
+        assertThat(log).isEmpty();
+        assertThat(lessor.renew(new Lessor.Barrier(1, true), 1)).isEqualTo(2);
     }
 
     @Test
-    void grant_that_is_applied_late_has_its_whole_ttl() {
-        stall(13_000);
-        lessor.grant(-1, 5, 0);
-        assertThat(lessor.remainingMillis(Objects.requireNonNull(lessor.find(-1))))
-                .isEqualTo(5000);
+    void barrier_counts_only_in_its_term() {
+        barrier = new CompletableFuture<>();
+        advance(5000);
+        lessor.promote(4, () -> nanos / 1_000_000, 0);
+        barrier.complete(true);
+        assertThat(log).isEmpty();
+        advance(5000);
+        assertThat(terms).containsExactly(4L);
     }
 
     @Test
-    void commands_carry_the_term_in_which_they_were_decided() {
-        advance(600);
-        lessor.demote();
-        advance(5000);
-        lessor.promote(4, () -> nanos);
-        advance(5000);
-        assertThat(terms).containsExactly(1L, 4L, 4L);
+    void renewals_that_arrive_during_a_checkpoint_share_the_next_entry() {
+        List.copyOf(lessor.all()).forEach(lessor::remove);
+        List<Long> ids = List.of(1L, 2L);
+        ids.forEach(id -> lessor.grant(id, 3600, 0));
+        advance(200_000);
+        ids.forEach(id -> lessor.renew(new Lessor.Barrier(1, true), id));
+        proposer.wake();
+        assertThat(log).extracting(PendingWrite::type).containsExactly(CommandType.LEASE_CLOCK);
+        log.remove().finish(new Result.Leased(1, 0));
+        assertThat(log.remove().body()).isEqualTo(new LeaseRenewals(new long[] {1, 2}, Lessor.NO_TIME).encode());
     }
 
     @Test
     void expiries_in_flight_are_bounded() {
         advance(5000);
-        assertThat(expiriesInFlight()).isEqualTo(LeaseExpirer.MAX_EXPIRIES_IN_FLIGHT);
+        assertThat(expiriesInFlight()).isEqualTo(LeaseProposer.MAX_EXPIRIES_IN_FLIGHT);
         advance(1000);
-        assertThat(expiriesInFlight()).isEqualTo(LeaseExpirer.MAX_EXPIRIES_IN_FLIGHT);
+        assertThat(expiriesInFlight()).isEqualTo(LeaseProposer.MAX_EXPIRIES_IN_FLIGHT);
         long expired = 0;
         while (!log.isEmpty()) {
             lessor.remove(Objects.requireNonNull(lessor.find(++expired)));
             log.remove().finish(new Result.Leased(1, 0));
         }
         assertThat(expired).isEqualTo(LEASES);
-        assertThat(expirer.expiredCount()).isEqualTo(LEASES);
-    }
-
-    @Test
-    void lease_that_was_renewed_after_its_expiry_failed_gets_its_whole_ttl() {
-        advance(5000);
-        List<PendingWrite> late = List.copyOf(log);
-        log.clear();
-        lessor.all().forEach(lease -> lessor.recordRenewal(lease, 5000));
-        late.forEach(write -> write.fail(ApiError.CORRUPT));
-        advance(1500);
-        assertThat(expiriesInFlight()).isZero();
-        advance(2000);
-        assertThat(expiriesInFlight()).isEqualTo(LeaseExpirer.MAX_EXPIRIES_IN_FLIGHT);
+        assertThat(proposer.expiredCount()).isEqualTo(LEASES);
     }
 
     @Test
@@ -171,6 +143,6 @@ class LeaseExpirerTest {
         advance(500);
         assertThat(expiriesInFlight()).isZero();
         advance(1000);
-        assertThat(expiriesInFlight()).isEqualTo(LeaseExpirer.MAX_EXPIRIES_IN_FLIGHT);
+        assertThat(expiriesInFlight()).isEqualTo(LeaseProposer.MAX_EXPIRIES_IN_FLIGHT);
     }
 }
