@@ -185,7 +185,7 @@ final class ServerStartup {
                 loops.all().getFirst(),
                 new ClientServices.Hooks((method, handler) -> decorate(method, handler, tracing), auditLog),
                 environment.rootToken());
-        HttpHandler http = clientHandler(node, monitoring, services.gateway());
+        var http = new ClientListener.HttpEndpoints(clientHandler(node, monitoring, services.gateway()), health);
         ClientListener clients = ClientListener.open(config, loops, node.pool, services, http);
         node.leaseClock.start();
         maybeDefragment(node);

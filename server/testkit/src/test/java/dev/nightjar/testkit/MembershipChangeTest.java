@@ -4,6 +4,8 @@
  */
 package dev.nightjar.testkit;
 
+import dev.nightjar.wire.testing.Polling;
+import java.util.Map;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -212,6 +214,32 @@ final class MembershipChangeTest {
             }
             cluster.member(cluster.leader()).kill();
             assertWritable(cluster.member(cluster.leader()));
+        }
+    }
+
+    @Test
+    void learner_is_not_ready_until_it_is_promoted() throws Exception {
+        try (LocalCluster cluster = LocalCluster.start(settings(1));
+                ReservedPorts reserved = new ReservedPorts();
+                ExecutorService threads = Executors.newCachedThreadPool()) {
+            ClusterSettings.MemberPorts ports = ClusterSettings.MemberPorts.free();
+            String url = "http://127.0.0.1:" + reserved.next();
+            long id = admin(cluster, 0).add(ports.peerUrl(), true);
+            cluster.firewall().cut(0, 1);
+            Future<?> joined = threads.submit(() -> cluster.join(ports, Map.of("listen-metrics-urls", url)));
+            try {
+                Polling.await().ignoreExceptions().until(() -> OperatorClient.http(url, "/livez").startsWith("200"));
+                assertThat(OperatorClient.http(url, "/readyz/non_learner")).startsWith("503");
+                assertThat(OperatorClient.http(url, "/metrics")).contains("\netcd_server_is_learner 1");
+            } finally {
+                cluster.firewall().heal();
+            }
+            assertThat(OperatorClient.http(url, "/readyz")).startsWith("503");
+            joined.get();
+            assertThat(OperatorClient.http(url, "/readyz")).startsWith("503");
+
+            admin(cluster, 0).promote(id);
+            assertThat(OperatorClient.http(url, "/readyz")).startsWith("200");
         }
     }
 

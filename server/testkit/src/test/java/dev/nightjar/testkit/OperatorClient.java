@@ -131,6 +131,10 @@ final class OperatorClient implements AutoCloseable {
 
     /** Returns the status code, a space and the body. */
     String http(String path) {
+        return http(endpoint, path);
+    }
+
+    static String http(String endpoint, String path) {
         try {
             HttpURLConnection connection =
                     (HttpURLConnection) URI.create(endpoint + path).toURL().openConnection();

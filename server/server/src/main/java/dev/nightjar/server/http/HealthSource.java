@@ -26,6 +26,6 @@ public interface HealthSource {
     /** Reads one key locally. Completes with null on success, otherwise with the error text. */
     CompletableFuture<@Nullable String> serializableRead();
 
-    /** Like {@link #serializableRead}, but requires a quorum. */
+    /** Like {@link #serializableRead}, but requires a quorum and open client ports. */
     CompletableFuture<@Nullable String> linearizableRead();
 }

@@ -36,11 +36,30 @@ public final class NodeHealth implements HealthSource {
     /** Reported while the limit is reached, so that a flood of checks cannot make a healthy member look unready. */
     private volatile @Nullable String lastReadError;
 
+    /** Why the client ports are closed, or null while they are open. The metrics ports are open for longer. */
+    private volatile CompletableFuture<@Nullable String> clientPortError =
+            CompletableFuture.completedFuture("the member does not serve clients yet");
+
     public NodeHealth(RaftStatus raft, ReadPath reads, Registries registries, CommitMonitor commits) {
         this.raft = raft;
         this.reads = reads;
         this.registries = registries;
         this.commits = commits;
+    }
+
+    /** Makes checks wait for {@link #onClientPortsOpen}, because they can arrive on a client port before that call. */
+    public void onClientPortsOpening() {
+        clientPortError = new CompletableFuture<>();
+    }
+
+    /** Lets checks pass. Must follow {@link #onClientPortsOpening}. */
+    public void onClientPortsOpen() {
+        clientPortError.complete(null);
+    }
+
+    /** Fails all later checks that require a quorum. */
+    public void onClientPortsClosing() {
+        clientPortError = CompletableFuture.completedFuture(ApiError.STOPPED.text());
     }
 
     @Override
@@ -77,6 +96,17 @@ public final class NodeHealth implements HealthSource {
 
     @Override
     public CompletableFuture<@Nullable String> linearizableRead() {
+        return checkQuorum().thenCompose(this::orClientPortError);
+    }
+
+    private CompletableFuture<@Nullable String> orClientPortError(@Nullable String error) {
+        if (error != null) {
+            return CompletableFuture.completedFuture(error);
+        }
+        return clientPortError;
+    }
+
+    private CompletableFuture<@Nullable String> checkQuorum() {
         StorageFault fault = raft.storageFault();
         if (fault != null) {
             return CompletableFuture.completedFuture(fault.reason()); // a read could block until its timeout

@@ -211,14 +211,35 @@ final class ThreeNodeClusterTest {
     }
 
     @Test
+    void health_check_passes_only_while_the_client_ports_are_open() throws Exception {
+        try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
+            Node node = cluster.node(cluster.awaitLeader(null));
+            NodeHealth health = new NodeHealth(node.raft, node.reads, node.registries, node.commits);
+            assertThat(health.linearizableRead().join()).isEqualTo("the member does not serve clients yet");
+            assertThat(health.serializableRead().join()).as("liveness").isNull();
+
+            health.onClientPortsOpening();
+            var early = health.linearizableRead();
+            health.onClientPortsOpen();
+            assertThat(early.join()).isNull();
+
+            health.onClientPortsClosing();
+            assertThat(health.linearizableRead().join()).isEqualTo(ApiError.STOPPED.text());
+        }
+    }
+
+    @Test
     void every_member_fails_its_health_check_while_heartbeats_pass_but_entries_do_not() throws Exception {
         try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
             List<NodeHealth> members = ThreeNodeCluster.ALL.stream()
                     .map(cluster::node)
                     .map(node -> new NodeHealth(node.raft, node.reads, node.registries, node.commits))
                     .toList();
-            members.forEach(
-                    member -> assertThat(member.linearizableRead().join()).isNull());
+            for (NodeHealth member : members) {
+                member.onClientPortsOpening();
+                member.onClientPortsOpen();
+                assertThat(member.linearizableRead().join()).isNull();
+            }
             cluster.network.block(PeerChannel.LOG);
             assertThat(put(cluster, cluster.awaitLeader(null), "key").join()).isInstanceOf(Result.Failed.class);
 

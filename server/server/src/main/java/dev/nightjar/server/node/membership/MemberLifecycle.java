@@ -72,10 +72,16 @@ public final class MemberLifecycle {
         this.loggedMembers = registry.all();
     }
 
-    /** Returns whether this member is a learner. Thread-safe. */
+    /**
+     * Returns whether this member is a learner. A joining member counts as one until it has learned its role, and a
+     * removed member keeps its last role. Thread-safe.
+     */
     public boolean isLearner() {
         Member member = registry.find(self.value());
-        return member == null ? consensus.status().isLearner() : member.getIsLearner();
+        if (member == null) {
+            member = registry.removed().get(self.value());
+        }
+        return member == null ? !consensus.membership().isVoter() : member.getIsLearner();
     }
 
     /**
