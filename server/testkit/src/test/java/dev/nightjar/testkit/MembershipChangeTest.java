@@ -4,16 +4,16 @@
  */
 package dev.nightjar.testkit;
 
-import dev.nightjar.wire.testing.Polling;
-import java.util.Map;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.server.StartupException;
+import dev.nightjar.wire.testing.Polling;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
@@ -140,6 +140,19 @@ final class MembershipChangeTest {
     }
 
     @Test
+    void moving_the_leader_to_a_member_that_is_down_does_not_fail_at_once() throws StartupException {
+        try (LocalCluster cluster = LocalCluster.start(settings(1))) {
+            AdminClient leader = admin(cluster, 0);
+            long id = leader.add(ClusterSettings.MemberPorts.free().peerUrl(), false);
+            long startNanos = System.nanoTime();
+
+            assertThatThrownBy(() -> leader.moveLeader(id)).hasMessageContaining("leader transfer took too long");
+
+            assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isGreaterThanOrEqualTo(Duration.ofSeconds(1));
+        }
+    }
+
+    @Test
     void removal_that_would_leave_no_running_quorum_is_rejected() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(settings(3))) {
             int leader = cluster.leader();
@@ -228,7 +241,9 @@ final class MembershipChangeTest {
             cluster.firewall().cut(0, 1);
             Future<?> joined = threads.submit(() -> cluster.join(ports, Map.of("listen-metrics-urls", url)));
             try {
-                Polling.await().ignoreExceptions().until(() -> OperatorClient.http(url, "/livez").startsWith("200"));
+                Polling.await()
+                        .ignoreExceptions()
+                        .until(() -> OperatorClient.http(url, "/livez").startsWith("200"));
                 assertThat(OperatorClient.http(url, "/readyz/non_learner")).startsWith("503");
                 assertThat(OperatorClient.http(url, "/metrics")).contains("\netcd_server_is_learner 1");
             } finally {

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.rpc.admin;
 
+import java.util.concurrent.TimeUnit;
 import com.google.protobuf.MessageLite;
 import dev.nightjar.api.etcdserverpb.AlarmMember;
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
@@ -75,6 +76,9 @@ public final class MaintenanceServer implements MethodRegistry.Service {
 
     /** Each snapshot reads the whole store twice. */
     private static final int MAX_CONCURRENT_SNAPSHOTS = 4;
+
+    /** etcd reports a failed transfer only at the caller's deadline, so callers retry without a delay of their own. */
+    private static final long FAILED_TRANSFER_DELAY_MILLIS = 1000;
 
     private final MemberAdmin admin;
     private final ReadPath reads;
@@ -283,10 +287,20 @@ public final class MaintenanceServer implements MethodRegistry.Service {
                         .addKeyValue("transferee-member-id", target.toString())
                         .addKeyValue("error", failure.getMessage())
                         .log("failed to move the leader");
-                call.fail(ApiError.TRANSFER_TIMEOUT);
+                Runnable finish = () -> call.runStep(() -> finishFailedTransfer(call, target));
+                var _ = call.eventLoop().schedule(finish, FAILED_TRANSFER_DELAY_MILLIS, TimeUnit.MILLISECONDS);
             }
         };
         var _ = admin.consensus().transferLeadership(target).whenCompleteAsync(onComplete, call.eventLoop());
+    }
+
+    /** The target may have become the leader anyway, such as through a concurrent request. */
+    private void finishFailedTransfer(UnaryCall call, MemberId target) {
+        if (target.equals(raft.status().leader())) {
+            call.respond(MoveLeaderResponse.getDefaultInstance());
+        } else {
+            call.fail(ApiError.TRANSFER_TIMEOUT);
+        }
     }
 
     /** The response carries the cluster version from before the change. */
