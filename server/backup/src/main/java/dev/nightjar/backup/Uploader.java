@@ -61,7 +61,6 @@ public final class Uploader implements AutoCloseable {
     /** A base is given up after failing for this long, so that expired files can make space. */
     private static final long BASE_TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(10);
 
-    private static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(3);
     private static final long MAX_LISTING_INTERVAL_NANOS = TimeUnit.HOURS.toNanos(1);
 
     /** With 1,000 names on a page, listing adds about a fifth to the requests of a large archive. */
@@ -100,7 +99,6 @@ public final class Uploader implements AutoCloseable {
     private volatile BackupStatus peer = BackupStatus.getDefaultInstance();
 
     private volatile @Nullable BaseRecords base;
-    private volatile long baseProgressNanos;
 
     /** The last position whose next changes the store no longer had. The next listing decides how to go on. */
     private volatile @Nullable Position gap;
@@ -278,11 +276,6 @@ public final class Uploader implements AutoCloseable {
     public Retention baseRetention() {
         BaseRecords records = base;
         return records == null ? Retention.NONE : records.retention();
-    }
-
-    /** Returns whether the base in progress has been waiting for the archive for some seconds. */
-    public boolean isBaseStalled() {
-        return base != null && System.nanoTime() - baseProgressNanos > STALL_NANOS;
     }
 
     /** Ends the base in progress, if there is one. Another is started later. */
@@ -664,7 +657,6 @@ public final class Uploader implements AutoCloseable {
     private void uploadBase(long history) throws IOException {
         long startNanos = System.nanoTime();
         try (BaseRecords records = BaseRecords.take(store, source.registries)) {
-            baseProgressNanos = startNanos;
             base = records;
             FrameInfo end = records.position();
             Lineage lineage = lineage(history).upTo(end.appliedIndex());
@@ -678,10 +670,7 @@ public final class Uploader implements AutoCloseable {
                     uploadMillis(),
                     archive.keyId(),
                     random.nextInt());
-            KvHash hash = hash(end.revision(), () -> {
-                baseProgressNanos = System.nanoTime();
-                return records.isClosed() || bases.isStopped();
-            });
+            KvHash hash = hash(end.revision(), () -> records.isClosed() || bases.isStopped());
             try {
                 archive.write(
                         upload,
@@ -709,7 +698,6 @@ public final class Uploader implements AutoCloseable {
         while (true) {
             try {
                 put(name, content);
-                baseProgressNanos = System.nanoTime();
                 bases.onSuccess();
                 return;
             } catch (IOException e) {

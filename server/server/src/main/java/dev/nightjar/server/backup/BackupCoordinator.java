@@ -112,8 +112,6 @@ public final class BackupCoordinator {
                 base = null;
                 uploader.abandonBase();
             });
-        } else if (uploader.isBaseStalled()) {
-            base.onTooSlow();
         }
         if (statuses != null && statuses.isDone()) {
             elect(statuses.join());

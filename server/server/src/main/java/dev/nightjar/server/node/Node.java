@@ -232,7 +232,7 @@ public final class Node implements AutoCloseable {
         Lessor lessor = registries.lessor();
         MemberRegistry members = registries.members();
         maintenance = newMaintenance();
-        retentionLimiter = new RetentionLimiter(maintenance::hasCompactionWaiters);
+        retentionLimiter = new RetentionLimiter();
         events = new NodeEvents(
                 self,
                 lessor,

@@ -6,7 +6,6 @@ package dev.nightjar.server.rpc;
 
 import dev.nightjar.core.mvcc.ChunkedRead;
 import dev.nightjar.core.mvcc.RangeCursor;
-import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -14,21 +13,19 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * One large response message, which a {@link ChunkSender} sends in parts.
  *
  * <p>The message length is sent first, so after an error the client has a partial message and a status. That happens
- * if the store fails or is closed, or if the client retains too much or is below the {@link MinReadRate} while another
- * client waits for it.
+ * if the store fails or is closed, or if the client retains too much.
  */
 public final class ChunkedResponse implements ChunkSender.Source {
 
     public static final Status TOO_SLOW = Status.RESOURCE_EXHAUSTED.withDescription(
             "etcdserver: the response was read too slowly, a compaction waits for the end of it");
 
-    /** The bytes per period that a client must read while its response blocks other work, such as a compaction. */
+    /** The bytes per period that a client must read while its response blocks other work, such as a snapshot. */
     public record MinReadRate(long periodNanos, long bytes) {
         /** Low enough for slow networks. */
         public static final MinReadRate DEFAULT = new MinReadRate(TimeUnit.SECONDS.toNanos(10), 1 << 20);
@@ -81,20 +78,16 @@ public final class ChunkedResponse implements ChunkSender.Source {
     private final ChunkSender sender;
     private final Envelope envelope;
     private final ChunkedRead body;
-    private final MinReadRate minReadRate;
-    private @Nullable Future<?> rateMonitor;
     private boolean complete;
     private long sentBytes;
 
     /** Takes ownership of {@code body}. */
-    public ChunkedResponse(
-            UnaryCall call, ChunkSender.Readers readers, Envelope envelope, ChunkedRead body, MinReadRate minReadRate) {
+    public ChunkedResponse(UnaryCall call, ChunkSender.Readers readers, Envelope envelope, ChunkedRead body) {
         this.call = call;
         this.raw = call.raw();
         this.sender = new ChunkSender(raw, readers, this);
         this.envelope = envelope;
         this.body = body;
-        this.minReadRate = minReadRate;
     }
 
     Envelope envelope() {
@@ -102,8 +95,7 @@ public final class ChunkedResponse implements ChunkSender.Source {
     }
 
     void start() {
-        Registration registration = call.limitRetention(body::retention);
-        rateMonitor = minReadRate.monitor(raw, () -> sentBytes, registration::onTooSlow);
+        call.limitRetention(body::retention);
         advance();
     }
 
@@ -112,9 +104,6 @@ public final class ChunkedResponse implements ChunkSender.Source {
     }
 
     void cancel() {
-        if (rateMonitor != null) {
-            rateMonitor.cancel(false);
-        }
         sender.close();
     }
 

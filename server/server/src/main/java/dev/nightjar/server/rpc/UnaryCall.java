@@ -195,9 +195,9 @@ public final class UnaryCall implements RawCall.Listener {
     }
 
     /** Fails the call if its read retains too much before the call is closed. Call at most once, on an open call. */
-    public Registration limitRetention(Supplier<Retention> retention) {
+    public void limitRetention(Supplier<Retention> retention) {
         registration = authorization.limitRetention(retention, () -> finish(ChunkedResponse.TOO_SLOW));
-        return registration;
+        registration.markNotResumable();
     }
 
     // Asynchronous steps

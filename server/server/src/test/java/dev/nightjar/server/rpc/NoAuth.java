@@ -40,7 +40,7 @@ public enum NoAuth implements Authorization {
 
     @Override
     public Registration limitRetention(Supplier<Retention> retention, Runnable onEvicted) {
-        return new RetentionLimiter(() -> true)
+        return new RetentionLimiter()
                 .register(Runnable::run, () -> new RetentionLimiter.Client("test", "", "test"), retention, onEvicted);
     }
 

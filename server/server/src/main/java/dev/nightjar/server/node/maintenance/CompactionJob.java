@@ -107,6 +107,7 @@ final class CompactionJob {
             } else if (finishedRevision() < store.compactedRevision()) {
                 setState(State.BLOCKED);
                 executor.schedule(this::compactSlice, BLOCKED_RETRY_NANOS);
+                waiters.onBlocked();
                 if (merges.hasWaiters()) {
                     merges.start();
                 }

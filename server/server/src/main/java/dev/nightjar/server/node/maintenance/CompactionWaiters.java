@@ -11,11 +11,15 @@ import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** The clients that wait for a compaction to finish. Confined to the maintenance thread unless noted. */
 public final class CompactionWaiters {
     static final int MAX_WAITERS = 1000;
+
+    /** Two seconds: enough for an ordinary read to end, and well within the default timeout of etcdctl. */
+    private static final int MAX_BLOCKED_ATTEMPTS = 20;
 
     private final MvccStore store;
     private final MaintenanceExecutor executor;
@@ -31,11 +35,6 @@ public final class CompactionWaiters {
         this.executor = executor;
     }
 
-    /** Returns whether a client waits for a compaction. Thread-safe. */
-    boolean hasReserved() {
-        return reservedWaiters.get() > 0;
-    }
-
     /** Reserves a waiter that calls back on the given event loop; returns null if there are too many. Thread-safe. */
     @Nullable
     CompactionWaiter reserve(Executor eventLoop) {
@@ -48,8 +47,20 @@ public final class CompactionWaiters {
 
     void completeFinished() {
         long revision = store.compaction().indexCompactedRevision();
-        List<CompactionWaiter> ready =
-                waiters.stream().filter(waiter -> waiter.revision <= revision).toList();
+        completeIf(waiter -> waiter.revision <= revision);
+    }
+
+    /**
+     * Counts an attempt to compact that reads have blocked, and completes the waiters that have seen too many. As in
+     * etcd, a slow reader neither loses its response nor keeps the compaction from returning.
+     */
+    void onBlocked() {
+        waiters.forEach(waiter -> waiter.blockedAttempts++);
+        completeIf(waiter -> waiter.blockedAttempts > MAX_BLOCKED_ATTEMPTS);
+    }
+
+    private void completeIf(Predicate<CompactionWaiter> isReady) {
+        List<CompactionWaiter> ready = waiters.stream().filter(isReady).toList();
         if (!ready.isEmpty()) {
             executor.runOrFail(() -> {
                 store.sync();
@@ -73,6 +84,7 @@ public final class CompactionWaiters {
         private final Executor eventLoop;
         private long revision;
         private Consumer<@Nullable ApiError> callback = _ -> {};
+        private int blockedAttempts;
         private boolean released;
 
         private CompactionWaiter(Executor eventLoop) {
@@ -80,7 +92,8 @@ public final class CompactionWaiters {
         }
 
         /**
-         * Waits until history up to the revision has been removed and the store has been synced.
+         * Waits until history up to the revision has been removed, except what slow readers retain, and the store has
+         * been synced.
          *
          * @param callback receives null or {@link ApiError#STOPPED}, on the event loop
          */

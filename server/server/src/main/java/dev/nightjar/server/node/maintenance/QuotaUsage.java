@@ -51,10 +51,21 @@ public record QuotaUsage(long sizeBytes, long inUseBytes, long quotaBytes) {
      * Deleted files may be twice as large as the store, up to the quota, so that a backup survives a defragmentation.
      */
     Retention retentionLimit() {
-        long shareBytes = Math.min(quotaBytes, Math.max(sizeBytes, MAX_RETENTION_BASE_BYTES)) / RETENTION_DIVISOR;
+        long shareBytes = retentionBaseBytes() / RETENTION_DIVISOR;
         return new Retention(
                 Math.clamp(quotaBytes - inUseBytes, 0, shareBytes),
                 Math.clamp(2 * sizeBytes, shareBytes, Math.max(quotaBytes, sizeBytes)));
+    }
+
+    /** Returns the deleted files that responses may retain: those of a full store, however far it has shrunk since. */
+    long responseRetentionBytes() {
+        long baseBytes = retentionBaseBytes();
+        return Math.max(
+                baseBytes + baseBytes / OVERRUN_DIVISOR, retentionLimit().deletedBytes());
+    }
+
+    private long retentionBaseBytes() {
+        return Math.min(quotaBytes, Math.max(sizeBytes, MAX_RETENTION_BASE_BYTES));
     }
 
     /** Returns whether garbage takes more than half of the space that the data leaves. */

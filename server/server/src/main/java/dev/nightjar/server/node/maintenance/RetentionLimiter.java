@@ -6,12 +6,12 @@ package dev.nightjar.server.node.maintenance;
 
 import dev.nightjar.core.mvcc.Retention;
 import dev.nightjar.server.logging.LogRateLimiter;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
-import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,13 +29,6 @@ public final class RetentionLimiter {
     private final Set<TrackedRead> reads = ConcurrentHashMap.newKeySet();
     private final LogRateLimiter logLimiter = new LogRateLimiter(System::nanoTime);
 
-    private final BooleanSupplier compactionAwaited;
-
-    /** @param compactionAwaited whether a client waits for a compaction with {@code physical=true}; thread-safe */
-    public RetentionLimiter(BooleanSupplier compactionAwaited) {
-        this.compactionAwaited = compactionAwaited;
-    }
-
     /** Names a reader in the log. */
     public record Client(String address, String user, String rpc) {}
 
@@ -44,8 +37,8 @@ public final class RetentionLimiter {
         /** Logs the reader and makes it release what it retains, unless the registration is closed. */
         void evict();
 
-        /** Evicts a reader that makes too little progress, if it delays a compaction that another client waits for. */
-        void onTooSlow();
+        /** Marks a response that its client cannot resume, which has a higher limit for deleted files. */
+        void markNotResumable();
 
         /** Ends the registration. Idempotent. */
         void close();
@@ -64,8 +57,18 @@ public final class RetentionLimiter {
         return read;
     }
 
-    /** @param deletedBytes the size of all deleted files that are still on disk, across all readers */
-    void enforce(Retention limit, long deletedBytes) {
+    /**
+     * Evicts the readers above a limit.
+     *
+     * @param maxResponseBytes the limit for deleted files that includes the responses that cannot be resumed
+     * @param deletedBytes the size of all deleted files that are still on disk, across all readers
+     */
+    void enforce(Retention limit, long maxResponseBytes, long deletedBytes) {
+        evictAbove(limit, reads.stream().filter(read -> read.resumable).toList(), deletedBytes);
+        evictAbove(new Retention(limit.historyBytes(), maxResponseBytes), reads, deletedBytes);
+    }
+
+    private static void evictAbove(Retention limit, Collection<TrackedRead> reads, long deletedBytes) {
         Map<TrackedRead, Retention> holders = new HashMap<>();
         long heldBytes = 0;
         long largestBytes = 0;
@@ -92,6 +95,7 @@ public final class RetentionLimiter {
         private final Supplier<Client> client;
         private final Supplier<Retention> retention;
         private final Runnable onEvicted;
+        private volatile boolean resumable = true;
 
         TrackedRead(Executor eventLoop, Supplier<Client> client, Supplier<Retention> retention, Runnable onEvicted) {
             this.eventLoop = eventLoop;
@@ -120,10 +124,8 @@ public final class RetentionLimiter {
         }
 
         @Override
-        public void onTooSlow() {
-            if (compactionAwaited.getAsBoolean() && retention.get().historyBytes() > 0) {
-                evict();
-            }
+        public void markNotResumable() {
+            resumable = false;
         }
 
         @Override

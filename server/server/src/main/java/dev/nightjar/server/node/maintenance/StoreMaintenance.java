@@ -122,11 +122,6 @@ public final class StoreMaintenance {
         });
     }
 
-    /** Returns whether a client waits for a compaction. */
-    public boolean hasCompactionWaiters() {
-        return waiters.hasReserved();
-    }
-
     /** Reserves a waiter that calls back on the given event loop; returns null if there are too many. */
     public @Nullable CompactionWaiter newCompactionWaiter(Executor eventLoop) {
         return waiters.reserve(eventLoop);

@@ -200,7 +200,8 @@ public final class StoreQuota implements Proposer.SpaceGuard {
         long maxDeletedBytes = diskFull ? SCARCE_RETENTION_BYTES : limit.deletedBytes();
         long deletedBytes = store.deletedBytes();
         if (deletedBytes > maxDeletedBytes || store.compaction().indexCompactedRevision() < store.compactedRevision()) {
-            readers.enforce(new Retention(historyBytes, maxDeletedBytes), deletedBytes);
+            long maxResponseBytes = diskFull ? SCARCE_RETENTION_BYTES : usage().responseRetentionBytes();
+            readers.enforce(new Retention(historyBytes, maxDeletedBytes), maxResponseBytes, deletedBytes);
         }
     }
 

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.server.rpc.admin;
 
-import java.util.concurrent.TimeUnit;
 import com.google.protobuf.MessageLite;
 import dev.nightjar.api.etcdserverpb.AlarmMember;
 import dev.nightjar.api.etcdserverpb.AlarmRequest;
@@ -58,6 +57,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
@@ -220,7 +220,7 @@ public final class MaintenanceServer implements MethodRegistry.Service {
         call.onAbort(() -> aborted.set(true));
         if (!call.isClosed()) {
             long revision = reads.store().publishedRevision();
-            var _ = call.limitRetention(() -> reads.store().retentionAt(revision));
+            call.limitRetention(() -> reads.store().retentionAt(revision));
         }
         BooleanSupplier canceled = () -> aborted.get() || admin.closing().getAsBoolean();
         Supplier<Runnable> work = () -> {

@@ -41,7 +41,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The file is generated on reader threads in short steps and never stored: the first step pins a revision, the next
  * ones compute the file's size, and each further one reads a batch of messages. A client
- * below the {@link MinReadRate} is disconnected if it blocks a physical compaction or other snapshots.
+ * below the {@link MinReadRate} is disconnected if it blocks other snapshots.
  */
 final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements ChunkSender.Source {
 
@@ -109,6 +109,7 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
         super(call, authorization, SnapshotRequest.parser(), "a snapshot");
         this.sender = new ChunkSender(call, readers, this);
         this.registration = authorization.limitRetention(this::retention, () -> finish(ChunkedResponse.TOO_SLOW));
+        registration.markNotResumable();
         this.source = source;
         this.shared = shared;
         this.minReadRate = minReadRate;
@@ -264,8 +265,6 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
         }
         if (shared.permits.hasWaiters()) {
             finish(BLOCKS_OTHERS);
-        } else {
-            registration.onTooSlow();
         }
     }
 }

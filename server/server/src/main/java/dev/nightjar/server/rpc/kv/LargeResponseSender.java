@@ -13,7 +13,6 @@ import dev.nightjar.server.rpc.CallTasks;
 import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ChunkedResponse;
 import dev.nightjar.server.rpc.ChunkedResponse.Envelope;
-import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
 import dev.nightjar.server.rpc.UnaryCall;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
@@ -81,7 +80,7 @@ final class LargeResponseSender {
                 return () -> call.respond(response);
             }
             transferred = true;
-            return () -> call.respond(new ChunkedResponse(call, chunkReaders, envelope, body, MinReadRate.DEFAULT));
+            return () -> call.respond(new ChunkedResponse(call, chunkReaders, envelope, body));
         } finally {
             if (!transferred) {
                 body.close();

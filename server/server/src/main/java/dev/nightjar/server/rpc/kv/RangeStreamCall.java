@@ -19,14 +19,12 @@ import dev.nightjar.server.node.maintenance.RetentionLimiter.Registration;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.ChunkSender;
 import dev.nightjar.server.rpc.ChunkedResponse;
-import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
 import dev.nightjar.server.rpc.ServerStreamCall;
 import dev.nightjar.server.rpc.Statuses;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import java.util.Objects;
-import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -44,7 +42,6 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
 
     private Authorization.Check permission = Authorization.Check.NONE;
     private volatile @Nullable RangeChunker chunker;
-    private @Nullable Future<?> rateMonitor;
     private boolean complete;
     private long neededBytes;
 
@@ -66,6 +63,7 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
         this.targetBytes = targetBytes;
         sender = new ChunkSender(call, readers, this);
         this.registration = authorization.limitRetention(this::retention, () -> finish(ChunkedResponse.TOO_SLOW));
+        registration.markNotResumable();
     }
 
     @Override
@@ -114,9 +112,6 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
 
     @Override
     protected void onClose(boolean ok) {
-        if (rateMonitor != null) {
-            rateMonitor.cancel(false);
-        }
         registration.close();
         sender.close();
     }
@@ -150,8 +145,6 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
         call.send(chunk.retain());
         if (complete) {
             finish(Status.OK);
-        } else if (first && !isClosed()) {
-            rateMonitor = MinReadRate.DEFAULT.monitor(call, () -> sentBytes, registration::onTooSlow);
         }
     }
 

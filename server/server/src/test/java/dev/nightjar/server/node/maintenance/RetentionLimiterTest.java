@@ -14,9 +14,9 @@ import org.junit.jupiter.api.Test;
 
 final class RetentionLimiterTest {
     private static final Retention LIMIT = new Retention(100, 100);
+    private static final long MAX_RESPONSE_BYTES = 500;
 
-    private boolean compactionAwaited;
-    private final RetentionLimiter limiter = new RetentionLimiter(() -> compactionAwaited);
+    private final RetentionLimiter limiter = new RetentionLimiter();
     private final List<String> evicted = new ArrayList<>();
 
     private Registration register(String user, long historyBytes, long deletedBytes) {
@@ -32,22 +32,22 @@ final class RetentionLimiterTest {
         register("cheap", 100, 0);
         register("costly", 101, 0);
         register("closed", 101, 0).close();
-        limiter.enforce(LIMIT, 0);
-        limiter.enforce(LIMIT, 0);
+        limiter.enforce(LIMIT, MAX_RESPONSE_BYTES, 0);
+        limiter.enforce(LIMIT, MAX_RESPONSE_BYTES, 0);
         assertThat(evicted).containsExactly("costly");
     }
 
     @Test
-    void slow_reader_is_evicted_only_if_it_delays_a_compaction_that_is_awaited() {
-        Registration pinning = register("pinning", 1, 0);
-        Registration holdingFiles = register("holding files", 0, 1);
-        pinning.onTooSlow();
-        assertThat(evicted).isEmpty();
+    void response_that_cannot_be_resumed_may_retain_more_deleted_files_but_not_more_history() {
+        register("response", 0, 500).markNotResumable();
+        register("pinning", 101, 0).markNotResumable();
+        register("watch", 0, 500);
+        limiter.enforce(LIMIT, MAX_RESPONSE_BYTES, 500);
+        assertThat(evicted).containsExactly("watch", "pinning");
 
-        compactionAwaited = true;
-        pinning.onTooSlow();
-        holdingFiles.onTooSlow();
-        assertThat(evicted).containsExactly("pinning");
+        register("small", 0, 1).markNotResumable();
+        limiter.enforce(LIMIT, MAX_RESPONSE_BYTES, 501);
+        assertThat(evicted).containsExactly("watch", "pinning", "response");
     }
 
     @Test
@@ -55,10 +55,10 @@ final class RetentionLimiterTest {
         register("small", 0, 10);
         register("large", 0, 60);
         register("larger", 0, 70);
-        limiter.enforce(LIMIT, 70);
+        limiter.enforce(LIMIT, MAX_RESPONSE_BYTES, 70);
         assertThat(evicted).as("while they share their files").isEmpty();
-        limiter.enforce(LIMIT, 140);
-        limiter.enforce(LIMIT, 140);
+        limiter.enforce(LIMIT, MAX_RESPONSE_BYTES, 140);
+        limiter.enforce(LIMIT, MAX_RESPONSE_BYTES, 140);
         assertThat(evicted).containsExactlyInAnyOrder("large", "larger");
     }
 }

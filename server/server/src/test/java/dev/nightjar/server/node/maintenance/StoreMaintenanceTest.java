@@ -218,6 +218,24 @@ final class StoreMaintenanceTest {
     }
 
     @Test
+    void waiters_wait_only_two_seconds_for_a_reader() {
+        put("a");
+        put("a");
+        try (var _ = store.view(2)) {
+            compact(3);
+            maintenance.scheduleCompaction();
+            List<String> results = waitFor(3);
+            scheduler.advance(1900);
+            assertThat(results).isEmpty();
+            scheduler.advance(300);
+            assertThat(results).containsExactly("done");
+            assertThat(store.compaction().indexCompactedRevision()).isEqualTo(2);
+        }
+        scheduler.advance(1000);
+        assertThat(store.compaction().indexCompactedRevision()).isEqualTo(3);
+    }
+
+    @Test
     void close_fails_current_and_future_waiters() {
         overwriteMany();
         compact(2000);

@@ -152,19 +152,16 @@ final class SnapshotCallTest {
     }
 
     @Test
-    void stalled_client_is_disconnected_when_it_blocks_compaction() throws Exception {
-        var _ = start(STRICT);
+    void stalled_client_may_delay_a_compaction() throws Exception {
+        SnapshotCall call = start(STRICT);
         fake.writable = false;
         measure();
+        TestStore.fill(store, KEYS, "new");
+        assertThat(TestStore.compact(store)).isFalse();
         assertThat(loop.schedule(() -> fake.finalStatus == null, 100, TimeUnit.MILLISECONDS)
                         .get())
-                .as("a stalled client is tolerated while it blocks nothing")
                 .isTrue();
-        TestStore.fill(store, KEYS, "new");
-        var _ = TestStore.compact(store); // stops at the pinned revision
-        awaitEnd();
-        assertThat(fake.finalStatus).isEqualTo(ChunkedResponse.TOO_SLOW);
-        assertThat(TestStore.compact(store)).isTrue();
+        onLoop(() -> call.onCancel(Status.CANCELLED));
     }
 
     private void awaitEnd() throws Exception {

@@ -42,8 +42,6 @@ final class ChunkedResponseTest {
     private static final int KEYS = RangeCursor.MAX_BUFFERED_KEYS + 1000;
 
     private static final byte[] ALL = {0};
-    private static final ChunkedResponse.MinReadRate STRICT =
-            new ChunkedResponse.MinReadRate(TimeUnit.MILLISECONDS.toNanos(20), Long.MAX_VALUE);
 
     @TempDir
     Path directory;
@@ -75,7 +73,7 @@ final class ChunkedResponseTest {
         var _ = TestStore.compact(store);
     }
 
-    private void send(ChunkedResponse.MinReadRate minReadRate) throws Exception {
+    private void send() throws Exception {
         onLoop(() -> call.respond(new ChunkedResponse(
                 call,
                 new ChunkSender.Readers(
@@ -87,8 +85,7 @@ final class ChunkedResponseTest {
                         },
                         1),
                 encoder.rangeEnvelope(7, cursor),
-                cursor,
-                minReadRate)));
+                cursor)));
     }
 
     private void onLoop(Runnable task) throws Exception {
@@ -106,7 +103,7 @@ final class ChunkedResponseTest {
         RangeResponse expected = RangeResponse.parseFrom(
                 FakeCall.unframe(encoder.range(new FakeCall(loop), 7, store.range(RangeQuery.range(ALL, ALL)), false))
                         .getFirst());
-        send(ChunkedResponse.MinReadRate.DEFAULT);
+        send();
         while (fake.finalStatus == null) {
             assertThat(reads).hasSize(1);
             read();
@@ -122,7 +119,7 @@ final class ChunkedResponseTest {
     @Test
     void nothing_is_copied_while_the_call_is_not_writable() throws Exception {
         fake.writable = false;
-        send(ChunkedResponse.MinReadRate.DEFAULT);
+        send();
         assertThat(reads).isEmpty();
         fake.writable = true;
         onLoop(call::onWritable);
@@ -135,7 +132,7 @@ final class ChunkedResponseTest {
 
     @Test
     void cancellation_releases_cursor_and_buffers() throws Exception {
-        send(ChunkedResponse.MinReadRate.DEFAULT);
+        send();
         read();
         compactPast();
         assertThat(TestStore.compact(store)).isFalse();
@@ -151,35 +148,17 @@ final class ChunkedResponseTest {
     @Test
     void response_to_a_closed_call_releases_the_cursor() throws Exception {
         onLoop(() -> call.onCancel(Status.CANCELLED));
-        send(ChunkedResponse.MinReadRate.DEFAULT);
+        send();
         assertThat(reads).isEmpty();
         compactPast();
         assertThat(TestStore.compact(store)).isTrue();
     }
 
     @Test
-    void stalled_client_is_disconnected_when_it_blocks_compaction() throws Exception {
-        send(STRICT);
-        fake.writable = false;
-        read();
-        onLoop(() -> {}); // a stalled client is tolerated while it blocks nothing
-        assertThat(loop.schedule(() -> fake.finalStatus == null, 100, TimeUnit.MILLISECONDS)
-                        .get())
-                .isTrue();
-        compactPast();
-        Polling.await().until(() -> loop.submit(() -> fake.finalStatus != null).get());
-        assertThat(fake.finalStatus).isEqualTo(ChunkedResponse.TOO_SLOW);
-        assertThat(TestStore.compact(store)).isTrue();
-    }
-
-    @Test
-    void client_at_the_minimum_rate_may_block_compaction() throws Exception {
-        send(new ChunkedResponse.MinReadRate(TimeUnit.MILLISECONDS.toNanos(20), 0));
+    void response_is_complete_despite_a_compaction() throws Exception {
+        send();
         read();
         compactPast();
-        assertThat(loop.schedule(() -> fake.finalStatus == null, 100, TimeUnit.MILLISECONDS)
-                        .get())
-                .isTrue();
         while (fake.finalStatus == null) {
             read();
         }
@@ -193,7 +172,7 @@ final class ChunkedResponseTest {
     void response_waits_for_memory_and_reader_threads() throws Exception {
         Runnable release = fake.exhaust(fake.pool, CallAccount.MIN_CHUNK_BYTES);
         fake.onMemoryAvailable = call::onWritable;
-        send(ChunkedResponse.MinReadRate.DEFAULT);
+        send();
         assertThat(reads).isEmpty();
         readersBusy = true;
         onLoop(release);
@@ -209,7 +188,7 @@ final class ChunkedResponseTest {
 
     @Test
     void size_mismatch_fails_the_call() throws Exception {
-        send(ChunkedResponse.MinReadRate.DEFAULT);
+        send();
         read();
         cursor.copy(ByteBuffer.allocate(100)); // steals bytes, so that the response comes out too short
         while (fake.finalStatus == null) {
@@ -221,7 +200,7 @@ final class ChunkedResponseTest {
 
     @Test
     void failed_allocation_ends_the_call_and_releases_the_cursor() throws Exception {
-        send(ChunkedResponse.MinReadRate.DEFAULT);
+        send();
         fake.canAllocate = false;
         read();
         assertThat(fake.status().isOk()).isFalse();

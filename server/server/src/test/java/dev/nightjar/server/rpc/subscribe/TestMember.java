@@ -59,6 +59,7 @@ import dev.nightjar.wire.memory.CallAccount;
 import dev.nightjar.wire.memory.Resource;
 import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.memory.Use;
+import dev.nightjar.wire.testing.Polling;
 import io.grpc.MethodDescriptor;
 import java.io.ByteArrayInputStream;
 import java.nio.file.Path;
@@ -270,6 +271,9 @@ final class TestMember implements AutoCloseable {
         call(
                 KVGrpc.getCompactMethod(),
                 CompactionRequest.newBuilder().setRevision(revision).setPhysical(physical));
+        if (physical && node.store.compaction().indexCompactedRevision() < revision) {
+            Polling.await().until(() -> node.store.compaction().indexCompactedRevision() >= revision);
+        }
     }
 
     /** Removes the records that compaction has dropped from the files. */
