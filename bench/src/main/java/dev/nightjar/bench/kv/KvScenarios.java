@@ -28,6 +28,7 @@ public final class KvScenarios {
                 new ThroughputScenario("range", Kind.RANGE, 10, 1, warm),
                 new ThroughputScenario("txn", Kind.TXN, 100, 1, warm),
                 new LeaseScenario(),
+                new RenewalScenario(),
                 new MemoryScenario(),
                 new GrowthScenario());
     }

@@ -18,11 +18,17 @@ final class Leases {
     /** Longer than a round on a slow server. Also limits how long an aborted run leaves leases on a remote cluster. */
     private static final long TTL_SECONDS = 120;
 
+    private final long ttlSeconds;
     private final Connections connections;
     private final List<KeepAliveStream> streams;
     private final AtomicLongArray ids;
 
     Leases(Connections connections, int clients, int count) {
+        this(connections, clients, count, TTL_SECONDS);
+    }
+
+    Leases(Connections connections, int clients, int count, long ttlSeconds) {
+        this.ttlSeconds = ttlSeconds;
         this.connections = connections;
         streams = IntStream.range(0, clients)
                 .mapToObj(client -> new KeepAliveStream(connections.of(client)))
@@ -36,13 +42,13 @@ final class Leases {
 
     CompletableFuture<?> grant(int client, long sequence) {
         LeaseGrantRequest request =
-                LeaseGrantRequest.newBuilder().setTTL(TTL_SECONDS).build();
+                LeaseGrantRequest.newBuilder().setTTL(ttlSeconds).build();
         return connections
                 .of(client)
                 .call(LeaseGrpc.getLeaseGrantMethod(), request)
                 .thenAccept(response -> {
                     Check.that(response.getID() != 0, "a granted lease must have an ID");
-                    Check.equal("TTL of a granted lease", TTL_SECONDS, response.getTTL());
+                    Check.equal("TTL of a granted lease", ttlSeconds, response.getTTL());
                     ids.set(index(sequence), response.getID());
                 });
     }
@@ -51,7 +57,7 @@ final class Leases {
         long id = ids.get(index(sequence));
         return streams.get(client).renew(id).thenAccept(response -> {
             Check.equal("ID of a renewed lease", id, response.getID());
-            Check.equal("TTL of a renewed lease", TTL_SECONDS, response.getTTL());
+            Check.equal("TTL of a renewed lease", ttlSeconds, response.getTTL());
         });
     }
 
