@@ -122,6 +122,26 @@ class LaggingMemberTest {
     }
 
     @Test
+    void renewal_of_a_lease_that_the_member_does_not_know_yet_is_not_allowed_unchecked() {
+        Accounts.addRole(leader, "r", Permission.Type.READWRITE, "k", "");
+        Accounts.addUser(leader, "user", "r");
+        ApiClient root = Accounts.enable(leader);
+        ApiClient user = follower.withToken(Accounts.token(leader, "user"));
+        var _ = user.put("k", "");
+        cluster.member(followerIndex).disk().freeze();
+        long lease = root.grant(100);
+        var _ = root.kv()
+                .put(ApiClient.putRequest("other", ByteString.EMPTY).toBuilder()
+                        .setLease(lease)
+                        .build());
+        try (KeepAliveCall renewals = KeepAliveCall.open(user)) {
+            renewals.send(lease);
+            cluster.member(followerIndex).disk().repair();
+            assertThat(renewals.awaitEnd().getDescription()).isEqualTo("etcdserver: permission denied");
+        }
+    }
+
+    @Test
     void acknowledged_auth_changes_take_effect_immediately() {
         Accounts.addUser(leader, "u");
         Accounts.addUser(leader, "admin", Accounts.ROOT);

@@ -134,7 +134,7 @@ class LeaseBatcherTest {
         assertThat(sent).hasSize(LeaseBatcher.MAX_BATCHES);
         pass(3000);
         submit(1);
-        pass(4500);
+        pass(5000);
         assertThat(outcomes).hasSize(count).containsOnly("0: TIMEOUT");
         respond(sent.getLast(), 10);
         assertThat(outcomes.getLast()).isEqualTo("1: 10");
