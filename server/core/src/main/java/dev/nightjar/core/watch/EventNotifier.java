@@ -149,7 +149,7 @@ final class EventNotifier {
      * all writes that were acknowledged before.
      */
     void expedite(StreamState stream) {
-        if (!stream.isClosed() && stream.watchers.size() > 0) {
+        if (!stream.isClosed() && stream.hasWatchers()) {
             skipDelay();
             if (isIdle() && notifyWatchers()) {
                 scheduler.schedule();
@@ -178,10 +178,10 @@ final class EventNotifier {
      * cursor. Progress notifications wait for this, so that they never overtake events.
      */
     boolean drain(StreamState stream) {
-        if (phase != Phase.QUEUING && !stream.pending.isEmpty()) {
+        if (phase != Phase.QUEUING && stream.hasPending()) {
             writeStream(stream, limits.dispatch().responses());
         }
-        return phase != Phase.QUEUING && stream.pending.isEmpty();
+        return phase != Phase.QUEUING && !stream.hasPending();
     }
 
     private boolean advanceRound() {
@@ -312,7 +312,7 @@ final class EventNotifier {
                 return;
             }
             StreamState stream = watcher.stream;
-            boolean first = stream.pending.isEmpty();
+            boolean first = !stream.hasPending();
             if (!stream.isClosed() && addPending(watcher) && first) {
                 pendingStreams.add(stream);
             }
@@ -325,10 +325,7 @@ final class EventNotifier {
         if (revision > synced.matchedRevision()) {
             return false;
         }
-        watcher.stream
-                .pending
-                .computeIfAbsent(revision, _ -> new Watcher.Queue())
-                .add(watcher);
+        watcher.stream.addPending(watcher, revision);
         return true;
     }
 
@@ -358,7 +355,7 @@ final class EventNotifier {
         while (!exhausted && !pendingStreams.isEmpty()) {
             StreamState stream = pendingStreams.element();
             budget -= Math.max(1, writeStream(stream, budget));
-            if (stream.pending.isEmpty()) {
+            if (!stream.hasPending()) {
                 pendingStreams.remove();
             }
             exhausted = budget <= 0 || scheduler.nanoTime() - start >= ShardScheduler.TIME_SLICE_NANOS;
@@ -373,12 +370,8 @@ final class EventNotifier {
     /** Writes up to {@code limit} of a stream's responses, in revision order, and returns their number. */
     private int writeStream(StreamState stream, int limit) {
         int count = 0;
-        for (; count < limit && !stream.pending.isEmpty(); count++) {
-            Watcher.Queue first = stream.pending.firstEntry().getValue();
-            Watcher watcher = Objects.requireNonNull(first.poll());
-            if (first.isEmpty()) {
-                stream.pending.pollFirstEntry();
-            }
+        for (; count < limit && stream.hasPending(); count++) {
+            Watcher watcher = stream.removePending();
             if (watcher.state() == WatcherState.SYNCED) {
                 write(watcher);
             }
@@ -396,7 +389,7 @@ final class EventNotifier {
             addPending(watcher);
             return;
         }
-        switch (watcher.stream.sendQueue.isEmpty() ? result : ResponseWriter.Result.NOT_WRITABLE) {
+        switch (watcher.stream.sendQueue().isEmpty() ? result : ResponseWriter.Result.NOT_WRITABLE) {
             case NOT_WRITABLE -> watchers.toVictim(watcher);
             case OVERSIZED -> watchers.toChunked(watcher);
             case NOT_CACHED -> watchers.toCold(watcher);

@@ -113,30 +113,25 @@ final class ProgressNotifier {
 
     /** Serves a progress request once the cursor has reached the given revision. */
     void request(StreamState stream, long publishedRevision) {
-        stream.progress.requestedRevision = publishedRevision;
+        stream.progress().requestedRevision = publishedRevision;
         notifier.expedite(stream);
         startRequest(stream);
         writer.flushAll();
     }
 
-    /** Writes the progress response in the send queue of a writable stream, and returns false unless it was next. */
-    boolean trySendQueued(StreamState stream) {
-        long revision = stream.sendQueue.progressRevision;
-        if (revision == 0 || revision >= stream.sendQueue.firstRevision()) {
-            return false;
+    /** Writes the progress response that has waited for its place among the queued responses. */
+    void sendAmongEvents(StreamState stream) {
+        if (stream.hasWatchers()) {
+            writer.broadcastProgress(stream, stream.queuedProgress());
         }
-        if (stream.watchers.size() > 0) {
-            writer.broadcastProgress(stream, revision);
-        }
-        onDone(Objects.requireNonNull(stream.progress.requested));
-        return true;
+        onDone(Objects.requireNonNull(stream.progress().requested));
     }
 
     /** Resumes the suspended tasks of a stream. */
     void resume(StreamState stream) {
-        resume(stream.progress.requested);
-        resume(stream.progress.periodic);
-        resume(stream.progress.compaction);
+        resume(stream.progress().requested);
+        resume(stream.progress().periodic);
+        resume(stream.progress().compaction);
     }
 
     boolean isUnannounced(long compactionRevision) {
@@ -196,16 +191,16 @@ final class ProgressNotifier {
         uncheckedStreams = Math.min(uncheckedStreams, streams.size());
         if (uncheckedStreams > 0) {
             StreamState stream = streams.get(--uncheckedStreams);
-            State state = stream.progress;
-            boolean due = nowNanos - state.dueNanos >= 0 && stream.sink.wantsPeriodicProgress();
+            State state = stream.progress();
+            boolean due = nowNanos - state.dueNanos >= 0 && stream.sink().wantsPeriodicProgress();
             if (due) {
                 state.dueNanos = nowNanos + state.periodNanos;
             }
-            if (announcing && stream.progressWatchers > 0) {
+            if (announcing && stream.hasProgressWatchers()) {
                 state.compaction = new Task(stream, Reason.COMPACTION); // replaces one that is suspended
                 tasks.add(state.compaction);
             }
-            if (due && stream.progressWatchers > 0 && state.periodic == null) {
+            if (due && stream.hasProgressWatchers() && state.periodic == null) {
                 state.periodic = new Task(stream, Reason.PERIOD);
                 tasks.add(state.periodic);
             }
@@ -216,7 +211,7 @@ final class ProgressNotifier {
     }
 
     private void startRequest(StreamState stream) {
-        State state = stream.progress;
+        State state = stream.progress();
         if (state.requested != null) {
             state.requestedAgain = true;
         } else {
@@ -251,14 +246,14 @@ final class ProgressNotifier {
     }
 
     private void onDone(Task task) {
-        State state = task.stream.progress;
+        State state = task.stream.progress();
         if (task == state.periodic) {
             state.periodic = null;
         } else if (task == state.compaction) {
             state.compaction = null;
         } else if (task == state.requested) {
             state.requested = null;
-            task.stream.sendQueue.progressRevision = 0;
+            task.stream.setQueuedProgress(0);
             if (state.requestedAgain) {
                 state.requestedAgain = false;
                 startRequest(task.stream);
@@ -286,13 +281,13 @@ final class ProgressNotifier {
         Task(StreamState stream, Reason reason) {
             this.stream = stream;
             this.reason = reason;
-            minRevision = stream.progress.requestedRevision;
+            minRevision = stream.progress().requestedRevision;
             rewind();
         }
 
         Outcome step() {
-            boolean answered = reason == Reason.REQUEST && this != stream.progress.requested;
-            if (answered || stream.isClosed() || stream.watchers.size() == 0) {
+            boolean answered = reason == Reason.REQUEST && this != stream.progress().requested;
+            if (answered || stream.isClosed() || !stream.hasWatchers()) {
                 return Outcome.DONE;
             }
             if (!notifier.drain(stream)) {
@@ -300,46 +295,37 @@ final class ProgressNotifier {
             }
             return switch (reason) {
                 case REQUEST -> serveRequest();
-                case PERIOD -> visitWatchers(this::canWrite, this::notifyIfIdle);
+                case PERIOD -> visitWatchers(stream::isWritableForProgress, this::notifyIfIdle);
                 case COMPACTION -> visitWatchers(stream::isWritable, this::notifyBeforeCompaction);
             };
         }
 
         private Outcome serveRequest() {
-            if (!canWrite() && stream.sendQueue.isEmpty()) {
+            if (!stream.isWritableForProgress() && stream.sendQueue().isEmpty()) {
                 return Outcome.SUSPENDED;
             }
-            if (stream.futureWatchers > 0 && !checkedFutureStarts) {
+            if (stream.hasFutureWatchers() && !checkedFutureStarts) {
                 if (visitWatchers(() -> true, watcher -> watcher.startIfReached(synced.cursor())) == Outcome.MORE) {
                     return Outcome.MORE;
                 }
                 checkedFutureStarts = true;
                 rewind();
             }
-            if (stream.laggingWatchers == 0
-                    && stream.futureWatchers == 0
-                    && synced.cursor() >= stream.maxSyncedRevision) {
-                if (!stream.sendQueue.isEmpty()) {
-                    if (stream.sendQueue.progressRevision == 0) {
-                        stream.sendQueue.progressRevision = synced.cursor();
+            if (stream.canBroadcast(synced.cursor())) {
+                if (!stream.sendQueue().isEmpty()) {
+                    if (stream.queuedProgress() == 0) {
+                        stream.setQueuedProgress(synced.cursor());
                     }
                     return Outcome.SUSPENDED; // continues if the queue drains first, or a watcher is added
                 }
                 writer.broadcastProgress(stream, synced.cursor());
                 return Outcome.DONE;
             }
-            return visitWatchers(this::canWrite, this::notifyIfSynced);
-        }
-
-        /**
-         * Events take priority; otherwise a client that requests progress faster than it reads would never get them.
-         */
-        private boolean canWrite() {
-            return stream.blockedWatchers == 0 && stream.isWritable();
+            return visitWatchers(stream::isWritableForProgress, this::notifyIfSynced);
         }
 
         private Outcome visitWatchers(BooleanSupplier canContinue, Consumer<Watcher> visitor) {
-            int newCapacity = stream.watchers.capacity();
+            int newCapacity = stream.watchers().capacity();
             if (capacity != newCapacity) {
                 // Resizing keeps each watcher at about the same relative position.
                 slot = (int) Math.min(newCapacity, (long) slot * newCapacity / capacity + 1);
@@ -349,7 +335,7 @@ final class ProgressNotifier {
                 if (!canContinue.getAsBoolean()) {
                     return Outcome.SUSPENDED;
                 }
-                Watcher watcher = stream.watchers.elementAt(--slot);
+                Watcher watcher = stream.watchers().elementAt(--slot);
                 if (watcher != null) {
                     visitor.accept(watcher);
                 }
@@ -358,7 +344,7 @@ final class ProgressNotifier {
         }
 
         private void rewind() {
-            capacity = stream.watchers.capacity();
+            capacity = stream.watchers().capacity();
             slot = capacity;
         }
 
@@ -380,7 +366,7 @@ final class ProgressNotifier {
             }
             if (watcher.state() != WatcherState.SYNCED) {
                 watcher.deferProgress();
-            } else if (stream.broadcastRevision < compactionRevision
+            } else if (!stream.hasBroadcast(compactionRevision)
                     && watcher.resumesAtOrBelow(compactionRevision)
                     && (watcher.canReportProgress(synced.cursor()) || !watcher.hasFutureStart())) {
                 watcher.advanceTo(synced.cursor() + 1);

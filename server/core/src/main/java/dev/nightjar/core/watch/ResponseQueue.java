@@ -4,16 +4,18 @@
  */
 package dev.nightjar.core.watch;
 
+import dev.nightjar.core.watch.model.WatcherState;
 import java.util.ArrayDeque;
-import java.util.Iterator;
-import org.jspecify.annotations.Nullable;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.function.Consumer;
 
 /**
  * The responses of a stream's synced watchers that could not be written yet, in revision order; etcd's response channel.
  * It lets a client that is briefly slow keep getting one response per revision, in order. An entry holds no events: they
  * are read from history when it is sent.
  */
-final class ResponseQueue implements Iterable<ResponseQueue.Entry> {
+final class ResponseQueue {
     private static final int ENTRY_BYTES = 40;
 
     /** A little more than etcd queues for a stream. */
@@ -25,13 +27,9 @@ final class ResponseQueue implements Iterable<ResponseQueue.Entry> {
     private final int capacity;
     private final WatcherMemory memory;
     private ArrayDeque<Entry> entries = new ArrayDeque<>(0);
-    private boolean headBusy;
-
-    /** The revision of a progress response for the whole stream that follows the entries up to it, or 0. */
-    long progressRevision;
 
     /** The most entries that one scan reads for. Matching a large revision for many more than can be sent is quadratic. */
-    int scanSize = Integer.MAX_VALUE;
+    private int scanSize = Integer.MAX_VALUE;
 
     ResponseQueue(int capacity, WatcherMemory memory) {
         this.capacity = capacity;
@@ -51,18 +49,32 @@ final class ResponseQueue implements Iterable<ResponseQueue.Entry> {
         return true;
     }
 
-    /** Returns whether the first response is being read from the store. */
-    boolean isHeadBusy() {
-        return headBusy;
+    Entry first() {
+        return entries.getFirst();
     }
 
-    void setHeadBusy(boolean busy) {
-        headBusy = busy;
+    /** Visits the leading entries that one scan should serve. They have the same revision. */
+    void forNextScan(Consumer<Entry> visitor) {
+        long revision = firstRevision();
+        int remaining = scanSize;
+        for (Entry entry : entries) {
+            if (entry.revision() != revision || remaining-- == 0) {
+                break;
+            }
+            visitor.accept(entry);
+        }
     }
 
-    @Nullable
-    Entry peek() {
-        return entries.peek();
+    /** Adapts the size of the next scan to how many of the scanned entries were sent. */
+    void onSent(int count, int scanned) {
+        if (count > 0) {
+            scanSize = count < scanned ? 2 * count : Math.max(scanSize, 2 * count);
+        }
+    }
+
+    /** Records that the first entry is too large for a scan, as the next ones probably are. */
+    void onOversized() {
+        scanSize = 1;
     }
 
     /** Returns the revision of the first entry, or {@link Long#MAX_VALUE} if there is none. */
@@ -77,7 +89,6 @@ final class ResponseQueue implements Iterable<ResponseQueue.Entry> {
 
     Entry remove() {
         Entry head = entries.remove();
-        headBusy = false;
         release(1);
         if (entries.isEmpty()) {
             clear();
@@ -89,15 +100,30 @@ final class ResponseQueue implements Iterable<ResponseQueue.Entry> {
     void clear() {
         release(entries.size());
         entries = new ArrayDeque<>(0);
-        progressRevision = 0;
     }
 
     private void release(int count) {
         var _ = memory.tryAddQueued((long) -ENTRY_BYTES * count, false);
     }
 
-    @Override
-    public Iterator<Entry> iterator() {
-        return entries.iterator();
+    /** Returns the revision of a watcher's first entry, or 0 if there is none. */
+    long firstRevisionOf(Watcher watcher) {
+        for (Entry entry : entries) {
+            if (entry.watcher() == watcher) {
+                return entry.revision();
+            }
+        }
+        return 0;
+    }
+
+    /** Returns the synced watchers that have entries, each with the revision of the first. */
+    Map<Watcher, Long> syncedWatchers() {
+        Map<Watcher, Long> queued = new HashMap<>();
+        for (Entry entry : entries) {
+            if (entry.watcher().state() == WatcherState.SYNCED) {
+                queued.putIfAbsent(entry.watcher(), entry.revision());
+            }
+        }
+        return queued;
     }
 }

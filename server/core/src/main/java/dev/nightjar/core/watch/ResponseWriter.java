@@ -91,7 +91,7 @@ final class ResponseWriter {
             watcher.advanceTo(firstRevision);
             return Result.NOT_WRITABLE;
         }
-        Matches.BatchConfig config = catchingUp || watcher.stream.sink.allowsBatching() ? batched : perRevision;
+        Matches.BatchConfig config = catchingUp || watcher.stream.sink().allowsBatching() ? batched : perRevision;
         EventBatch batch;
         try {
             batch = matches.batch(index, watcher.options, watcher.noPrevKvRevision(), config);
@@ -158,11 +158,11 @@ final class ResponseWriter {
      */
     private boolean shouldChunk(Watcher watcher, EventBatch batch, boolean catchingUp) {
         return batch.encodedBytes() > limits.revision().chunkBytes()
-                && (watcher.stream.sink.prefersChunks() || (catchingUp && watcher.options.fragment()));
+                && (watcher.stream.sink().prefersChunks() || (catchingUp && watcher.options.fragment()));
     }
 
     private void writeEvents(Watcher watcher, EventBatch batch, long headerRevision) {
-        WatchSink sink = watcher.stream.sink;
+        WatchSink sink = watcher.stream.sink();
         if (watcher.options.fragment()) {
             long baseBytes = EventBatch.baseBytes(sink.headerBytes(headerRevision), watcher.id);
             List<EventBatch> fragments =
@@ -198,7 +198,7 @@ final class ResponseWriter {
 
     /** Notifies all watchers of a stream, with one response, that they have all events up to a revision. */
     void broadcastProgress(StreamState stream, long revision) {
-        stream.broadcastRevision = revision;
+        stream.onBroadcast(revision);
         guarded(stream, sink -> sink.progress(WatchStream.NO_WATCHER, revision));
         markForFlush(stream);
     }
@@ -218,8 +218,7 @@ final class ResponseWriter {
     }
 
     void flush(StreamState stream) {
-        if (stream.needsFlush) {
-            stream.needsFlush = false;
+        if (stream.setNeedsFlush(false)) {
             guarded(stream, WatchSink::flush);
         }
     }
@@ -237,7 +236,7 @@ final class ResponseWriter {
         streams.close(stream);
         observer.streamFailed(cause);
         try {
-            stream.sink.fail(cause);
+            stream.sink().fail(cause);
         } catch (RuntimeException | Error e) {
             // Even sending the error can fail, for example when memory is exhausted.
             observer.streamFailed(e);
@@ -246,7 +245,7 @@ final class ResponseWriter {
 
     private void onEventsWritten(Watcher watcher, EventBatch batch) {
         watcher.onEventsSent();
-        watcher.endPriority();
+        watcher.stream.endPriority(watcher);
         observer.eventsSent(batch.size());
         markForFlush(watcher.stream);
     }
@@ -256,15 +255,14 @@ final class ResponseWriter {
             return;
         }
         try {
-            write.accept(stream.sink);
+            write.accept(stream.sink());
         } catch (RuntimeException | Error e) {
             fail(stream, e);
         }
     }
 
     private void markForFlush(StreamState stream) {
-        if (!stream.needsFlush) {
-            stream.needsFlush = true;
+        if (stream.setNeedsFlush(true)) {
             unflushed.add(stream);
         }
     }

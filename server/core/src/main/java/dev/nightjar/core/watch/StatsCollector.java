@@ -160,17 +160,17 @@ final class StatsCollector {
                 currentStream = stream;
                 slot = 0;
                 streamCount++;
-                watcherCount += stream.watchers.size();
-                queuedBytes += stream.sink.queuedBytes();
-                if (!stream.sendQueue.isEmpty()) {
+                watcherCount += stream.watchers().size();
+                queuedBytes += stream.sink().queuedBytes();
+                if (!stream.sendQueue().isEmpty()) {
                     visits += QUEUE_VISITS;
-                    stream.queuedSyncedWatchers()
+                    stream.sendQueue().syncedWatchers()
                             .forEach((watcher, revision) ->
                                     addLagging(watcher, Math.max(0, publishedRevision + 1 - revision)));
                 }
             }
-            if (slowest.size() < limit && slot < stream.watchers.capacity()) {
-                Watcher watcher = stream.watchers.elementAt(slot++);
+            if (slowest.size() < limit && slot < stream.watchers().capacity()) {
+                Watcher watcher = stream.watchers().elementAt(slot++);
                 if (watcher != null && watcher.reportedState() == WatcherState.SYNCED) {
                     slowest.add(new Candidate(watcher, lag(watcher)));
                 }

@@ -30,7 +30,7 @@ final class StreamRegistry {
     }
 
     void add(StreamState stream) {
-        stream.registryIndex = open.size();
+        stream.setRegistryIndex(open.size());
         open.add(stream);
         observer.streamOpened();
     }
@@ -47,7 +47,7 @@ final class StreamRegistry {
     /** Returns a copy of the watchers of all open streams. For rare events only, as the work is unbounded. */
     List<Watcher> allWatchers() {
         List<Watcher> all = new ArrayList<>();
-        open.forEach(stream -> stream.watchers.forEach(all::add));
+        open.forEach(stream -> stream.watchers().forEach(all::add));
         return all;
     }
 
@@ -58,13 +58,10 @@ final class StreamRegistry {
         }
         StreamState last = open.removeLast();
         if (last != stream) {
-            open.set(stream.registryIndex, last);
-            last.registryIndex = stream.registryIndex;
+            open.set(stream.registryIndex(), last);
+            last.setRegistryIndex(stream.registryIndex());
         }
-        stream.registryIndex = -1;
-        stream.pending.clear();
-        stream.sendQueue.clear();
-        stream.chunked.clear();
+        stream.close();
         victims.remove(stream);
         observer.streamClosed();
         closed.add(stream);
@@ -81,7 +78,7 @@ final class StreamRegistry {
     boolean reapClosed(Consumer<Watcher> release) {
         int budget = MAX_RELEASES_PER_STEP;
         while (budget > 0 && !closed.isEmpty()) {
-            StreamState.WatcherTable table = closed.element().watchers;
+            StreamState.WatcherTable table = closed.element().watchers();
             if (reapSlot == table.capacity()) {
                 closed.remove();
                 reapSlot = 0;

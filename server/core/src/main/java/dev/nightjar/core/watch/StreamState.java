@@ -4,77 +4,95 @@
  */
 package dev.nightjar.core.watch;
 
+import dev.nightjar.core.mvcc.Retention;
+import dev.nightjar.core.watch.catchup.ChunkedRevision;
 import dev.nightjar.core.watch.match.OpenHashTable;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.model.WatcherState;
 import dev.nightjar.core.watch.stats.WatchStats.StreamInfo;
-import java.util.HashMap;
 import java.util.LinkedHashSet;
-import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.SequencedSet;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state of one stream that the parts of a shard share: its watchers, their queues, and the counters that progress
- * notifications depend on. {@link WatchStream} is its public interface.
+ * The watchers of one stream and their unsent responses. It decides what the stream sends next, and leaves reading and
+ * writing to others. {@link WatchStream} is its public interface.
+ *
+ * <p>A response is written <em>directly</em> if the stream {@link #isWritableFor} its watcher. Otherwise it joins the
+ * <em>backlog</em>, which the {@link BacklogSender} works off in the order that {@link #next} gives.
  */
 final class StreamState {
-    final WatchSink sink;
-    final WatcherTable watchers;
+    /** The parts of the backlog, highest priority first. */
+    enum Next {
+        /** A progress notification that waits among the events. */
+        PROGRESS,
+        /** The next chunk of the {@link ChunkedResponse}. */
+        CHUNK,
+        /** An unsynced watcher that needs a chunked response. */
+        OVERSIZED,
+        /** The first revision in the send queue. */
+        QUEUED,
+        /** A victim, which can catch up now. */
+        VICTIM,
+        /** The backlog is empty, or waits for the client, for memory or for a history reader. */
+        NOTHING
+    }
 
-    /** Synced watchers that have responses left in the current dispatch round, by the revision of the next one. */
-    final NavigableMap<Long, Watcher.Queue> pending = new TreeMap<>();
+    /** The state of the backlog's read from the store. There is one at a time. */
+    enum Read {
+        NONE,
+        WAITING,
+        RUNNING
+    }
 
-    final ResponseQueue sendQueue;
-    final Watcher.Queue victims = new Watcher.Queue();
-    final ChunkedSender.State chunked = new ChunkedSender.State();
-    final ProgressNotifier.State progress;
-
-    /**
-     * A former victim that may write one response even if the stream has filled up while its history was being read.
-     * Otherwise the other watchers of a client that stays a little behind would starve it.
-     */
-    @Nullable
-    Watcher priorityWatcher;
-
-    /** Watchers that are unsynced or victims. */
-    int laggingWatchers;
-
-    /** Watchers with a response that could not be written yet; see {@link Watcher#setBlocked}. */
-    int blockedWatchers;
-
-    /**
-     * Watchers with a start revision in the future. May include watchers whose start has been reached, which is
-     * detected lazily.
-     */
-    int futureWatchers;
-
-    /** Watchers that requested periodic progress notifications. */
-    int progressWatchers;
-
-    /** The highest revision that a watcher had received when it became synced. It can exceed the cursor. */
-    long maxSyncedRevision;
-
-    /** The revision of the last progress notification for the whole stream, or 0 if a watcher was added since. */
-    long broadcastRevision;
-
-    /** Whether the stream is queued for the {@link SyncVictimsLoop}. */
-    boolean resumingVictims;
-
-    boolean needsFlush;
-
-    /** The index in the {@link StreamRegistry}, or -1 once the stream is closed. */
-    int registryIndex;
+    /** @param queued whether it is the head of the send queue, as opposed to the response of an unsynced watcher */
+    record ChunkedResponse(Watcher watcher, ChunkedRevision events, boolean queued) {
+        /** A response that has begun is finished even if its watcher is canceled. */
+        boolean isAbandoned() {
+            return !events.isStarted() && watcher.state() == WatcherState.CLOSED;
+        }
+    }
 
     private final long number;
-
+    private final WatchSink sink;
     private final WatcherMemory memory;
     private final WatchLimits.Stream limits;
+    private final ProgressNotifier.State progress;
+    private boolean needsFlush;
+
+    /** The index in the {@link StreamRegistry}, or -1 once the stream is closed. */
+    private int registryIndex;
+
+    private final WatcherTable watchers;
+    private int laggingWatchers;
+    private int blockedWatchers;
+    private int futureWatchers;
+    private int progressWatchers;
 
     /** IDs canceled by compaction, oldest first. Clients cancel them again and expect a response. Allocated lazily. */
     private @Nullable SequencedSet<Long> compactedIds;
+
+    /** Synced watchers that have responses left in the current dispatch round, by the revision of the next one. */
+    private final NavigableMap<Long, Watcher.Queue> pending = new TreeMap<>();
+
+    private final ResponseQueue sendQueue;
+    private final Watcher.Queue victims = new Watcher.Queue();
+    private final Watcher.Queue oversized = new Watcher.Queue();
+    private volatile @Nullable ChunkedResponse chunked;
+    private Read read = Read.NONE;
+    private @Nullable Watcher priorityWatcher;
+
+    /** A lower progress notification would move some watcher backwards. It can exceed the cursor. */
+    private long minBroadcastRevision;
+
+    /** The revision of the last progress notification for the whole stream, or 0 if a watcher was added since. */
+    private long broadcastRevision;
+
+    /** The revision of a progress response for the whole stream that follows the queued responses up to it, or 0. */
+    private long queuedProgress;
 
     StreamState(
             long number,
@@ -92,29 +110,247 @@ final class StreamState {
         sendQueue = new ResponseQueue(sink.allowsBatching() ? 0 : limits.queuedResponses(), memory);
     }
 
+    // ---- What is sent next
+
     /** Returns whether a response can be written now without overtaking a queued one. */
     boolean isWritable() {
         return sendQueue.isEmpty() && sink.isWritable();
     }
 
     boolean isWritableFor(Watcher watcher) {
-        return isWritable() || (watcher == priorityWatcher && chunked.watcher == null);
+        return isWritable() || (watcher == priorityWatcher && chunked == null);
     }
 
-    /** Returns whether responses or victims wait for the sink. */
+    /** Events take priority; otherwise a client that requests progress faster than it reads would never get them. */
+    boolean isWritableForProgress() {
+        return blockedWatchers == 0 && isWritable();
+    }
+
+    /** Returns the part of the backlog that can be served now. */
+    Next next() {
+        if (isClosed()) {
+            return Next.NOTHING;
+        }
+        if (isProgressDue() && sink.isWritable()) {
+            return Next.PROGRESS;
+        }
+        if (read != Read.NONE) {
+            return Next.NOTHING;
+        }
+        ChunkedResponse response = chunked;
+        if (response != null) {
+            return response.isAbandoned() || acceptsChunk(response.events()) ? Next.CHUNK : Next.NOTHING;
+        }
+        if (!hasBacklog() || !sink.isWritable()) {
+            return Next.NOTHING;
+        }
+        if (!oversized.isEmpty()) {
+            return Next.OVERSIZED;
+        }
+        return sendQueue.isEmpty() ? Next.VICTIM : Next.QUEUED;
+    }
+
+    private boolean isProgressDue() {
+        return queuedProgress != 0 && queuedProgress < sendQueue.firstRevision();
+    }
+
+    /** Returns whether a queued response whose events have been read can be written. */
+    boolean acceptsQueued() {
+        return !sendQueue.isEmpty() && sink.isWritable();
+    }
+
+    private boolean acceptsChunk(ChunkedRevision events) {
+        return (events.isStarted() || sink.isWritable())
+                && sink.acceptsChunk()
+                && (events.hasChunk() || sink.hasMemoryForChunk());
+    }
+
+    /**
+     * Removes and returns a victim that may write one response even if the stream fills up while its history is read.
+     * Otherwise the other watchers of a client that stays a little behind would starve it. There is one at a time, and it
+     * overtakes no queued response of an earlier revision.
+     */
+    @Nullable
+    Watcher pollPriorityVictim() {
+        Watcher first = victims.peekOpen();
+        if (first == null
+                || priorityWatcher != null
+                || watchers.size() == 1
+                || first.nextRevision() > sendQueue.firstRevision()
+                || queuedProgress != 0
+                || !sink.isWritable()) {
+            return null;
+        }
+        priorityWatcher = victims.poll();
+        return first;
+    }
+
+    void endPriority(Watcher watcher) {
+        if (priorityWatcher == watcher) {
+            priorityWatcher = null;
+        }
+    }
+
+    // ---- The current dispatch round
+
+    void addPending(Watcher watcher, long revision) {
+        pending.computeIfAbsent(revision, _ -> new Watcher.Queue()).add(watcher);
+    }
+
+    boolean hasPending() {
+        return !pending.isEmpty();
+    }
+
+    /** Removes the watcher whose response has the lowest revision. */
+    Watcher removePending() {
+        Watcher.Queue first = pending.firstEntry().getValue();
+        Watcher watcher = first.remove();
+        if (first.isEmpty()) {
+            pending.pollFirstEntry();
+        }
+        return watcher;
+    }
+
+    // ---- The backlog
+
     boolean hasBacklog() {
-        return !sendQueue.isEmpty() || !victims.isEmpty();
+        return !sendQueue.isEmpty() || !victims.isEmpty() || !oversized.isEmpty() || chunked != null;
     }
 
-    boolean isClosed() {
-        return registryIndex < 0;
+    /** Returns the revision of a response that waits for the client, or 0 if there is none. */
+    long waitingRevision() {
+        if (!sendQueue.isEmpty()) {
+            return sendQueue.firstRevision();
+        }
+        ChunkedResponse response = chunked;
+        Watcher waiting = response != null ? response.watcher() : oversized.peekOpen();
+        waiting = waiting != null ? waiting : victims.peekOpen();
+        return waiting == null ? 0 : waiting.nextRevision();
+    }
+
+    ResponseQueue sendQueue() {
+        return sendQueue;
+    }
+
+    void addVictim(Watcher watcher) {
+        victims.add(watcher);
+    }
+
+    Watcher removeVictim() {
+        return victims.remove();
+    }
+
+    void addOversized(Watcher watcher) {
+        oversized.add(watcher);
+    }
+
+    Watcher removeOversized() {
+        return oversized.remove();
+    }
+
+    void setRead(Read read) {
+        this.read = read;
+    }
+
+    void beginChunked(ChunkedResponse response) {
+        chunked = response;
+    }
+
+    ChunkedResponse chunked() {
+        return Objects.requireNonNull(chunked);
+    }
+
+    /** Releases the chunked response, if there is one. */
+    void endChunked() {
+        ChunkedResponse response = chunked;
+        chunked = null;
+        if (response != null) {
+            response.events().close();
+        }
+    }
+
+    /** Thread-safe. */
+    Retention retention() {
+        ChunkedResponse response = chunked;
+        return response == null ? Retention.NONE : response.events().retention();
+    }
+
+    // ---- Progress notifications
+
+    ProgressNotifier.State progress() {
+        return progress;
+    }
+
+    long queuedProgress() {
+        return queuedProgress;
+    }
+
+    void setQueuedProgress(long revision) {
+        queuedProgress = revision;
+    }
+
+    /** Returns whether one notification can cover all watchers, given that the synced ones have reached a revision. */
+    boolean canBroadcast(long revision) {
+        return isSynced() && !hasFutureWatchers() && revision >= minBroadcastRevision;
+    }
+
+    void forbidBroadcastBelow(long revision) {
+        minBroadcastRevision = Math.max(minBroadcastRevision, revision);
+    }
+
+    void onBroadcast(long revision) {
+        broadcastRevision = revision;
+    }
+
+    boolean hasBroadcast(long revision) {
+        return broadcastRevision >= revision;
+    }
+
+    // ---- Watchers
+
+    WatcherTable watchers() {
+        return watchers;
+    }
+
+    boolean hasWatchers() {
+        return watchers.size() > 0;
+    }
+
+    boolean isSynced() {
+        return laggingWatchers == 0;
+    }
+
+    /** See {@link Watcher#setBlocked}. */
+    boolean hasBlockedWatchers() {
+        return blockedWatchers > 0;
+    }
+
+    /** May count watchers whose start revision has been reached, which is detected lazily. */
+    boolean hasFutureWatchers() {
+        return futureWatchers > 0;
+    }
+
+    boolean hasProgressWatchers() {
+        return progressWatchers > 0;
+    }
+
+    void countLagging(int delta) {
+        laggingWatchers += delta;
+    }
+
+    void countBlocked(int delta) {
+        blockedWatchers += delta;
+    }
+
+    void countFuture(int delta) {
+        futureWatchers += delta;
     }
 
     void add(Watcher watcher) {
         watchers.add(watcher);
         memory.addWatchers(WatcherMemory.bytesOf(watcher.range().keys()));
         broadcastRevision = 0;
-        sendQueue.progressRevision = 0;
+        queuedProgress = 0;
         progressWatchers += watcher.options.progressNotify() ? 1 : 0;
     }
 
@@ -146,20 +382,46 @@ final class StreamState {
         return watchers.get(id) != null || (compactedIds != null && compactedIds.contains(id));
     }
 
-    StreamInfo info() {
-        int lagging = laggingWatchers + queuedSyncedWatchers().size();
-        return new StreamInfo(number, sink.client(), watchers.size(), lagging, sink.queuedBytes(), sink.isWritable());
+    // ---- Transport and life cycle
+
+    WatchSink sink() {
+        return sink;
     }
 
-    /** Returns the synced watchers that have responses in the send queue, each with the revision of the first. */
-    Map<Watcher, Long> queuedSyncedWatchers() {
-        Map<Watcher, Long> queued = new HashMap<>();
-        for (ResponseQueue.Entry entry : sendQueue) {
-            if (entry.watcher().state() == WatcherState.SYNCED) {
-                queued.putIfAbsent(entry.watcher(), entry.revision());
-            }
+    /** Returns whether the flag changed. */
+    boolean setNeedsFlush(boolean needed) {
+        boolean changed = needsFlush != needed;
+        needsFlush = needed;
+        return changed;
+    }
+
+    int registryIndex() {
+        return registryIndex;
+    }
+
+    void setRegistryIndex(int index) {
+        registryIndex = index;
+    }
+
+    boolean isClosed() {
+        return registryIndex < 0;
+    }
+
+    /** Drops all unsent responses. One that is being read must be ended when the read completes. */
+    void close() {
+        registryIndex = -1;
+        pending.clear();
+        sendQueue.clear();
+        victims.clear();
+        oversized.clear();
+        if (read != Read.RUNNING) {
+            endChunked();
         }
-        return queued;
+    }
+
+    StreamInfo info() {
+        int lagging = laggingWatchers + sendQueue.syncedWatchers().size();
+        return new StreamInfo(number, sink.client(), watchers.size(), lagging, sink.queuedBytes(), sink.isWritable());
     }
 
     /** The watchers of a stream by ID. */

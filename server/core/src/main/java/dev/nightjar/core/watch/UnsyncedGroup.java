@@ -10,9 +10,7 @@ import dev.nightjar.core.watch.catchup.HistoryScan;
 import dev.nightjar.core.watch.catchup.KeyLookup;
 import dev.nightjar.core.watch.history.WatchHistory;
 import dev.nightjar.core.watch.model.WatchLimits;
-import java.util.ArrayDeque;
 import java.util.Map;
-import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -30,7 +28,6 @@ import org.jspecify.annotations.Nullable;
  *   <li><em>Distant</em> watchers lag by more than one scan can read. They first try a {@link KeyLookup}; lookups
  *       alternate with scans.
  *   <li><em>Cold</em> watchers need previous values from disk. They get every other pass, which no one else joins.
- *   <li><em>Chunked</em> watchers wait for a {@link ChunkedRevision}, in a queue on their stream.
  * </ul>
  *
  * <pre>
@@ -49,7 +46,6 @@ final class UnsyncedGroup {
     private final TreeMap<Long, Watcher.Queue> byRevision = new TreeMap<>();
     private final TreeMap<Long, Watcher.Queue> cold = new TreeMap<>();
     private final Watcher.Queue distant = new Watcher.Queue();
-    private final ArrayDeque<StreamState> chunkedStreams = new ArrayDeque<>();
 
     /** The latest revision on which an inline scan gave up. Watchers at or below it count as old. */
     private long expensiveRevision;
@@ -80,32 +76,6 @@ final class UnsyncedGroup {
 
     void addCold(Watcher watcher) {
         cold.computeIfAbsent(watcher.nextRevision(), _ -> new Watcher.Queue()).add(watcher);
-    }
-
-    void addChunked(Watcher watcher) {
-        watcher.stream.chunked.waiting.add(watcher);
-        scheduleChunked(watcher.stream);
-    }
-
-    /** Queues a stream for the {@link ChunkedSender}, unless it is queued already. */
-    void scheduleChunked(StreamState stream) {
-        if (!stream.chunked.scheduled) {
-            stream.chunked.scheduled = true;
-            chunkedStreams.add(stream);
-        }
-    }
-
-    @Nullable
-    StreamState pollChunked() {
-        StreamState stream = chunkedStreams.poll();
-        if (stream != null) {
-            stream.chunked.scheduled = false;
-        }
-        return stream;
-    }
-
-    boolean hasChunked() {
-        return !chunkedStreams.isEmpty();
     }
 
     boolean hasRecent() {
@@ -169,7 +139,7 @@ final class UnsyncedGroup {
         KeyLookup<Watcher> lookup = null;
         int polled = 0;
         while (polled < limits.catchUp().watchers() && !distant.isEmpty()) {
-            Watcher watcher = Objects.requireNonNull(distant.poll());
+            Watcher watcher = distant.remove();
             polled += watcher.range().keys().size();
             if (!eligible.test(watcher)) {
                 continue;

@@ -4,27 +4,32 @@
  */
 package dev.nightjar.core.watch;
 
-import java.util.ArrayDeque;
+import dev.nightjar.core.watch.history.WatchHistory;
+import dev.nightjar.core.watch.stats.WatchStats.StalledStream;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
-import java.util.Queue;
+import java.util.Map;
 import java.util.SequencedMap;
+import java.util.SequencedSet;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.function.LongConsumer;
 
 /**
- * The victims and the queued responses, which wait for a stream that is not writable. Backpressure applies per stream, so
- * they are queued on their stream, and this class tracks the streams.
+ * The streams that have a backlog. Backpressure applies per stream, so victims and responses are queued on their stream,
+ * and this class tracks the streams. It also reports those that stay blocked.
  */
 final class VictimGroup {
+    /** A stream that is blocked for this long is reported as stalled. */
+    static final long STALL_THRESHOLD_NANOS = TimeUnit.SECONDS.toNanos(30);
+
     private static final long STALL_CHECK_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private final ShardScheduler scheduler;
-    private final LongConsumer stallCheck;
+    private final WatchHistory history;
+    private final WatchObserver observer;
 
-    /** Streams that are writable again and still have a backlog. */
-    private final ArrayDeque<StreamState> writable = new ArrayDeque<>();
+    /** Streams that may be able to send a part of their backlog. */
+    private final SequencedSet<StreamState> ready = new LinkedHashSet<>();
 
     /** Streams whose send queue is not empty. */
     private final Set<StreamState> queued = new LinkedHashSet<>();
@@ -33,28 +38,29 @@ final class VictimGroup {
     private final SequencedMap<StreamState, Long> blockedSince = new LinkedHashMap<>();
 
     private boolean checkScheduled;
+    private int reportedStalls;
 
-    /** @param stallCheck called periodically with the current time while any stream is blocked */
-    VictimGroup(ShardScheduler scheduler, LongConsumer stallCheck) {
+    VictimGroup(ShardScheduler scheduler, WatchHistory history, WatchObserver observer) {
         this.scheduler = scheduler;
-        this.stallCheck = stallCheck;
+        this.history = history;
+        this.observer = observer;
     }
 
     void add(Watcher watcher) {
         if (!watcher.stream.hasBacklog()) {
             restartStallTimer(watcher.stream);
         }
-        watcher.stream.victims.add(watcher);
+        watcher.stream.addVictim(watcher);
     }
 
     /** Tracks a stream whose send queue has got its first entry. */
-    void addQueued(StreamState stream) {
+    void addQueued(StreamState stream, boolean hadBacklog) {
         queued.add(stream);
-        if (stream.victims.isEmpty()) {
+        if (!hadBacklog) {
             restartStallTimer(stream);
         }
-        if (stream.sink.isWritable()) {
-            addWritable(stream); // the response waits for the store, not for the client
+        if (stream.sink().isWritable()) {
+            markReady(stream); // the response waits for the store, not for the client
         }
     }
 
@@ -66,32 +72,29 @@ final class VictimGroup {
         return queued;
     }
 
-    /** Queues a stream's backlog for the {@link SyncVictimsLoop}. */
-    void addWritable(StreamState stream) {
-        if (!stream.resumingVictims && stream.hasBacklog()) {
-            stream.resumingVictims = true;
+    /** Queues a stream for the {@link BacklogSender}, if it has a backlog. */
+    void markReady(StreamState stream) {
+        if (!stream.isClosed() && stream.hasBacklog() && ready.add(stream)) {
             restartStallTimer(stream);
-            writable.add(stream);
             scheduler.schedule();
         }
     }
 
-    Queue<StreamState> writableStreams() {
-        return writable;
+    boolean hasReady() {
+        return !ready.isEmpty();
+    }
+
+    StreamState removeReady() {
+        return ready.removeFirst();
     }
 
     /** Records that a stream has been waiting for its client since now. */
-    void restartStallTimer(StreamState stream) {
+    private void restartStallTimer(StreamState stream) {
         blockedSince.putLast(stream, scheduler.nanoTime());
         scheduleCheck();
     }
 
-    SequencedMap<StreamState, Long> blockedSince() {
-        return blockedSince;
-    }
-
     void remove(StreamState stream) {
-        stream.victims.clear();
         queued.remove(stream);
         blockedSince.remove(stream);
     }
@@ -101,9 +104,36 @@ final class VictimGroup {
             checkScheduled = true;
             scheduler.runAfter(STALL_CHECK_INTERVAL_NANOS, () -> {
                 checkScheduled = false;
-                stallCheck.accept(scheduler.nanoTime());
+                reportStalls(scheduler.nanoTime());
                 scheduleCheck();
             });
+        }
+    }
+
+    private void reportStalls(long nowNanos) {
+        int stalls = 0;
+        StalledStream longest = null;
+        for (var entries = blockedSince.entrySet().iterator(); entries.hasNext(); ) {
+            Map.Entry<StreamState, Long> entry = entries.next();
+            StreamState stream = entry.getKey();
+            long sinceNanos = entry.getValue();
+            if (nowNanos - sinceNanos < STALL_THRESHOLD_NANOS) {
+                break;
+            }
+            long waitingRevision = stream.waitingRevision();
+            if (waitingRevision == 0) {
+                entries.remove();
+            } else if (!stream.sink().isWritable()) {
+                stalls++;
+                if (longest == null) {
+                    long lag = history.publishedRevision() + 1 - waitingRevision;
+                    longest = new StalledStream(stream.info(), lag, sinceNanos, nowNanos);
+                }
+            }
+        }
+        if (stalls > 0 || reportedStalls > 0) {
+            observer.streamsStalled(stalls - reportedStalls, longest);
+            reportedStalls = stalls;
         }
     }
 }

@@ -33,15 +33,12 @@ public final class WatchShard {
     private final long hashSeed;
 
     private final SyncedGroup synced;
-    private final VictimGroup victims;
     private final StreamRegistry streams;
     private final ResponseWriter writer;
     private final WatcherStateMachine watchers;
     private final EventNotifier notifier;
     private final SyncWatchersLoop syncWatchers;
-    private final SyncVictimsLoop syncVictims;
-    private final ChunkedSender chunkedSender;
-    private final QueuedSender queuedSender;
+    private final BacklogSender backlog;
     private final ProgressNotifier progress;
     private final StatsCollector stats;
     private final ShardScheduler.Wakeup historyRelease;
@@ -72,7 +69,7 @@ public final class WatchShard {
 
         synced = new SyncedGroup(hashSeed);
         UnsyncedGroup unsynced = new UnsyncedGroup(history, limits, hashSeed);
-        victims = new VictimGroup(scheduler, this::checkStalledStreams);
+        VictimGroup victims = new VictimGroup(scheduler, history, observer);
         streams = new StreamRegistry(victims, scheduler, observer);
         writer = new ResponseWriter(streams, history, limits, observer);
         watchers = new WatcherStateMachine(
@@ -80,13 +77,8 @@ public final class WatchShard {
 
         notifier = new EventNotifier(synced, watchers, streams, writer, history, scheduler, limits);
         syncWatchers = new SyncWatchersLoop(unsynced, watchers, writer, history, scheduler, limits, observer);
-        chunkedSender = new ChunkedSender(
-                unsynced, victims, watchers, writer, history, scheduler, limits.revision(), this::onWritable);
-        queuedSender = new QueuedSender(
-                watchers, writer, chunkedSender, history, scheduler, limits, hashSeed, this::onWritable);
         progress = new ProgressNotifier(synced, streams, notifier, writer, scheduler, limits, environment.random());
-        syncVictims =
-                new SyncVictimsLoop(victims, watchers, writer, queuedSender, progress, history, scheduler, observer);
+        backlog = new BacklogSender(victims, watchers, writer, progress, history, scheduler, limits, hashSeed);
         stats = new StatsCollector(synced, watchers, streams, environment.eventLoop());
     }
 
@@ -102,7 +94,7 @@ public final class WatchShard {
         StreamState stream = new StreamState(
                 streamNumbers.getAsLong(), sink, limits.stream(), memory, hashSeed, progress.newStream());
         streams.add(stream);
-        return new WatchStream(stream, watchers, streams, notifier, progress, history, this::onWritable);
+        return new WatchStream(stream, watchers, streams, notifier, progress, history, backlog::resume);
     }
 
     /** Returns whether all events up to a revision have been written to the synced watchers. */
@@ -202,10 +194,8 @@ public final class WatchShard {
             notifier.skipDelay();
         }
         boolean more = notifier.notifyWatchers();
-        more |= syncVictims.moveVictims();
-        more |= queuedSender.readQueued();
+        more |= backlog.sendBacklogs();
         more |= syncWatchers.syncWatchers();
-        more |= chunkedSender.sendChunks();
         more |= progress.sendProgress(compaction);
         more |= streams.reapClosed(watchers::release);
         if (notifier.isIdle()) {
@@ -234,23 +224,10 @@ public final class WatchShard {
         }
     }
 
-    /** Resumes everything that was waiting for a stream to become writable. */
-    private void onWritable(StreamState stream) {
-        if (!stream.isClosed()) {
-            chunkedSender.onWritable(stream);
-            victims.addWritable(stream);
-            progress.resume(stream);
-        }
-    }
-
     // Callbacks from parts that are constructed earlier to parts that are constructed later.
 
     private void resumeProgress(StreamState stream) {
         progress.resume(stream);
-    }
-
-    private void checkStalledStreams(long nowNanos) {
-        syncVictims.checkStalledStreams(nowNanos);
     }
 
     private void flush() {

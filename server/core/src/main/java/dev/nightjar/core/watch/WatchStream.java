@@ -47,7 +47,7 @@ public final class WatchStream {
         this.progress = progress;
         this.history = history;
         this.writabilityListener = writabilityListener;
-        sink = stream.sink;
+        sink = stream.sink();
     }
 
     /** Creates a watcher. Sends one {@code created} response, which may reject it. */
@@ -86,7 +86,7 @@ public final class WatchStream {
         if (isClosed()) {
             return;
         }
-        Watcher watcher = stream.watchers.get(watchId);
+        Watcher watcher = stream.watchers().get(watchId);
         if (watcher != null) {
             watchers.cancel(watcher);
         } else if (!stream.removeCompactedId(watchId)) {
@@ -101,7 +101,7 @@ public final class WatchStream {
      * watcher gets its own. The responses wait until the sink is writable.
      */
     public void requestProgress() {
-        if (!isClosed() && stream.watchers.size() > 0) {
+        if (!isClosed() && stream.hasWatchers()) {
             progress.request(stream, history.publishedRevision());
         }
     }
@@ -112,26 +112,26 @@ public final class WatchStream {
      * WatchSink#allowsBatching allows batching}, and so has no send queue.
      */
     public long deliveredRevision(long watchId) {
-        Watcher watcher = stream.watchers.get(watchId);
+        Watcher watcher = stream.watchers().get(watchId);
         if (watcher == null) {
             return 0;
         }
-        boolean atCursor = watcher.state() == WatcherState.SYNCED && stream.pending.isEmpty();
+        boolean atCursor = watcher.state() == WatcherState.SYNCED && !stream.hasPending();
         return Math.max(watcher.nextRevision() - 1, atCursor ? notifier.cursor() : 0);
     }
 
     /** Returns what this stream keeps from being reclaimed. Thread-safe. */
     public Retention retention() {
-        return stream.chunked.retention();
+        return stream.retention();
     }
 
     public boolean isEmpty() {
-        return stream.watchers.size() == 0;
+        return !stream.hasWatchers();
     }
 
     /** Returns whether all watchers of the stream are synced. */
     public boolean isSynced() {
-        return stream.laggingWatchers == 0;
+        return stream.isSynced();
     }
 
     /** Signals that the client accepts data again. Restarts the stall timer even if the sink stays unwritable. */
@@ -159,7 +159,7 @@ public final class WatchStream {
         if (request.watchId() == NO_WATCHER) {
             return "mvcc: watch ID -1 is reserved";
         }
-        if (request.watchId() != 0 && stream.watchers.get(request.watchId()) != null) {
+        if (request.watchId() != 0 && stream.watchers().get(request.watchId()) != null) {
             return "mvcc: duplicate watch ID provided on the WatchStream";
         }
         return null;

@@ -8,6 +8,7 @@ import dev.nightjar.core.range.KeyRangeSet;
 import dev.nightjar.core.watch.match.WatchedRange;
 import dev.nightjar.core.watch.model.WatchOptions;
 import dev.nightjar.core.watch.model.WatcherState;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -77,14 +78,7 @@ final class Watcher extends WatchedRange.Member<Watcher> {
 
     /** Returns the revision of the watcher's first response in the send queue, or 0 if there is none. */
     long firstQueuedRevision() {
-        if (queuedResponses > 0) {
-            for (ResponseQueue.Entry entry : stream.sendQueue) {
-                if (entry.watcher() == this) {
-                    return entry.revision();
-                }
-            }
-        }
-        return 0;
+        return queuedResponses > 0 ? stream.sendQueue().firstRevisionOf(this) : 0;
     }
 
     boolean isNew() {
@@ -125,16 +119,10 @@ final class Watcher extends WatchedRange.Member<Watcher> {
         set(IDLE, false);
     }
 
-    void endPriority() {
-        if (stream.priorityWatcher == this) {
-            stream.priorityWatcher = null;
-        }
-    }
-
     void onSynced() {
         set(PROGRESS_DEFERRED | DENSE, false);
         if (!hasFutureStart()) {
-            stream.maxSyncedRevision = Math.max(stream.maxSyncedRevision, nextRevision - 1);
+            stream.forbidBroadcastBelow(nextRevision - 1);
         }
     }
 
@@ -168,7 +156,7 @@ final class Watcher extends WatchedRange.Member<Watcher> {
 
     void setFutureStart(boolean future) {
         if (set(FUTURE_START, future)) {
-            stream.futureWatchers += future ? 1 : -1;
+            stream.countFuture(future ? 1 : -1);
         }
     }
 
@@ -187,7 +175,7 @@ final class Watcher extends WatchedRange.Member<Watcher> {
     boolean setBlocked(boolean blocked) {
         boolean changed = set(BLOCKED, blocked);
         if (changed) {
-            stream.blockedWatchers += blocked ? 1 : -1;
+            stream.countBlocked(blocked ? 1 : -1);
         }
         return changed;
     }
@@ -253,6 +241,10 @@ final class Watcher extends WatchedRange.Member<Watcher> {
                 }
             }
             return first;
+        }
+
+        Watcher remove() {
+            return Objects.requireNonNull(poll());
         }
 
         /** Drops leading closed watchers and returns the first open one, or null. */

@@ -111,8 +111,8 @@ final class WatcherStateMachine {
     void toChunked(Watcher watcher) {
         setState(watcher, WatcherState.UNSYNCED);
         watcher.setBlocked(true);
-        unsynced.addChunked(watcher);
-        scheduler.schedule();
+        watcher.stream.addOversized(watcher);
+        victims.markReady(watcher.stream);
     }
 
     /** Queues a watcher whose next response needs previous values from disk. */
@@ -131,22 +131,27 @@ final class WatcherStateMachine {
 
     /** Moves a synced watcher past its next revision by queuing the response. Returns false if the queue is full. */
     boolean tryEnqueue(Watcher watcher) {
-        boolean first = watcher.stream.sendQueue.isEmpty();
-        if (!watcher.stream.sendQueue.offer(watcher)) {
+        boolean hadBacklog = watcher.stream.hasBacklog();
+        boolean first = watcher.stream.sendQueue().isEmpty();
+        if (!watcher.stream.sendQueue().offer(watcher)) {
             return false;
         }
         watcher.advanceTo(watcher.nextRevision() + 1);
         addQueuedResponses(watcher, 1);
         if (first) {
-            victims.addQueued(watcher.stream);
+            victims.addQueued(watcher.stream, hadBacklog);
         }
         return true;
     }
 
-    /** Removes the head of an open stream's send queue, which has been written or is no longer needed. */
+    /** Removes the head of a stream's send queue, which has been written or is no longer needed. */
     void dequeue(StreamState stream) {
-        addQueuedResponses(stream.sendQueue.remove().watcher(), -1);
-        if (stream.sendQueue.isEmpty()) {
+        if (stream.isClosed()) {
+            return;
+        }
+        addQueuedResponses(stream.sendQueue().remove().watcher(), -1);
+        if (stream.sendQueue().isEmpty()) {
+            stream.setQueuedProgress(0);
             victims.removeQueued(stream);
             onUnblocked.accept(stream);
         }
@@ -223,7 +228,7 @@ final class WatcherStateMachine {
     }
 
     private void unblock(Watcher watcher) {
-        if (watcher.setBlocked(false) && watcher.stream.blockedWatchers == 0) {
+        if (watcher.setBlocked(false) && !watcher.stream.hasBlockedWatchers()) {
             onUnblocked.accept(watcher.stream);
         }
     }
@@ -234,16 +239,16 @@ final class WatcherStateMachine {
             throw new IllegalStateException("watcher " + watcher.id + " cannot change from " + from + " to " + to);
         }
         if (to != WatcherState.UNSYNCED) {
-            watcher.endPriority();
+            watcher.stream.endPriority(watcher);
         }
         if (from == WatcherState.SYNCED) {
             synced.remove(watcher);
         }
         if (isLagging(to) && !isLagging(from)) {
-            watcher.stream.laggingWatchers++;
+            watcher.stream.countLagging(1);
             firstLagging = Watcher.push(firstLagging, watcher);
         } else if (isLagging(from) && !isLagging(to)) {
-            watcher.stream.laggingWatchers--;
+            watcher.stream.countLagging(-1);
             if (laggingIterator == watcher) {
                 laggingIterator = watcher.next();
             }
@@ -308,7 +313,7 @@ final class WatcherStateMachine {
             }
         }
         for (StreamState stream : victims.queuedStreams()) {
-            oldest = minReadable(oldest, stream.sendQueue.firstRevision());
+            oldest = minReadable(oldest, stream.sendQueue().firstRevision());
             if (++visits > MAX_VISITS) {
                 return 0;
             }
@@ -321,7 +326,7 @@ final class WatcherStateMachine {
         return firstLagging != null || victims.queuedStreams().size() > MAX_VISITS
                 ? Long.MAX_VALUE
                 : victims.queuedStreams().stream()
-                        .mapToLong(stream -> stream.sendQueue.lastRevision())
+                        .mapToLong(stream -> stream.sendQueue().lastRevision())
                         .reduce(0, Math::max);
     }
 

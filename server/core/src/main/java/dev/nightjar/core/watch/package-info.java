@@ -10,14 +10,14 @@
  *   etcd                    here                                 difference
  *   watchableStore          WatchableStore, WatchShard           the apply thread never touches a watcher
  *   watchStream, watcher    WatchStream, StreamState, Watcher    the sink encodes each response at once
- *   watchStream.ch          SendQueue, QueuedSender              holds revisions instead of events
+ *   watchStream.ch          ResponseQueue                        holds revisions instead of events
  *   synced, unsynced        SyncedGroup, UnsyncedGroup           synced with the shard's cursor, not with the store
  *   victims                 VictimGroup                          a victim holds no events and resumes as unsynced
  *   notify                  EventNotifier                        runs after the write, for several revisions at once
  *   syncWatchersLoop        SyncWatchersLoop                     driven by events, not by a 100 ms timer
- *   syncVictimsLoop         SyncVictimsLoop                      driven by the stream's writability
+ *   syncVictimsLoop         BacklogSender                        driven by the stream's writability
  *   progress, progressAll   ProgressNotifier                     also notifies before a compaction
- *   (none)                  ChunkedSender                        streams a revision that is too large for memory
+ *   (none)                  ChunkedRevision                      streams a revision that is too large for memory
  * </pre>
  *
  * <p>Start with {@link WatchableStore}, {@link WatchShard} and {@link WatcherStateMachine}, then follow the table. The

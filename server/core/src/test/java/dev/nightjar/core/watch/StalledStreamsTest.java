@@ -44,7 +44,7 @@ class StalledStreamsTest {
         assertThat(longest.stream().lagging()).isEqualTo(3);
         assertThat(longest.stream().writable()).isFalse();
         assertThat(longest.nowNanos() - longest.sinceNanos())
-                .isBetween(SyncVictimsLoop.STALL_THRESHOLD_NANOS, seconds(41));
+                .isBetween(VictimGroup.STALL_THRESHOLD_NANOS, seconds(41));
         script.check("> wait 60000\n");
         assertThat(script.counters().stalled).as("counted once").isEqualTo(1);
     }

@@ -275,7 +275,7 @@ class WatchSlowStreamTest {
 
     @Test
     void victims_beyond_the_step_limit_are_all_resumed() {
-        int watchers = SyncVictimsLoop.MAX_VICTIMS_PER_STEP * 2 + 1;
+        int watchers = BacklogSender.MAX_SENDS_PER_STEP * 2 + 1;
         WatchStream stream = script.stream("s");
         for (int i = 0; i < watchers; i++) {
             stream.create(new WatchCreate(

@@ -71,7 +71,7 @@ class WatcherStateMachineTest {
         var environment = new WatchEnvironment(loop, loop, timer, timer::now, new Random(1));
         var scheduler = new ShardScheduler(environment, () -> false, () -> {});
         var history = new WatchHistory(new MemoryStore(), new EventHistory(LIMITS.historyBytes(), 1));
-        var victims = new VictimGroup(scheduler, _ -> {});
+        var victims = new VictimGroup(scheduler, history, WatchObserver.NONE);
         var streams = new StreamRegistry(victims, scheduler, WatchObserver.NONE);
         var writer = new ResponseWriter(streams, history, LIMITS, WatchObserver.NONE);
         var unsynced = new UnsyncedGroup(history, LIMITS, 0);
