@@ -7,7 +7,6 @@ package dev.nightjar.core.watch;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.core.watch.model.WatcherState;
 import java.util.ArrayDeque;
-import java.util.Objects;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
@@ -20,10 +19,15 @@ import org.jspecify.annotations.Nullable;
  * <p>Each stream has its own period, the configured interval plus up to 10% jitter. One timer per shard checks all
  * streams twenty times per interval. A stream can have millions of watchers, so each notification is a {@link Task}
  * that visits them in bounded steps.
+ *
+ * <p>A stream with a backlog is notified among its events, of the revision that it has been sent so far.
  */
 final class ProgressNotifier {
     private static final int CHECKS_PER_INTERVAL = 20;
     private static final int JITTER_DIVISOR = 10;
+
+    /** Further requests of a stream share a response. */
+    static final int MAX_WAITING_REQUESTS = 16;
 
     private enum Reason {
         /**
@@ -52,15 +56,28 @@ final class ProgressNotifier {
         private @Nullable Task periodic;
         private @Nullable Task compaction;
 
-        /** The published revision at the latest request. As in etcd, the response is not older. */
-        private long requestedRevision;
-
-        /** Requests that arrive while one is being served are merged into one more. */
-        private boolean requestedAgain;
+        /**
+         * The distinct published revisions at the requests that follow {@link #requested}. As in etcd, a response is not
+         * older than its request.
+         */
+        private final ArrayDeque<Long> waitingRequests = new ArrayDeque<>(0);
 
         State(long periodNanos, long nowNanos) {
             this.periodNanos = periodNanos;
             dueNanos = nowNanos + periodNanos;
+        }
+
+        private void addRequest(long revision) {
+            if (waitingRequests.size() == MAX_WAITING_REQUESTS) {
+                waitingRequests.removeLast();
+            }
+            if (waitingRequests.isEmpty() || waitingRequests.getLast() < revision) {
+                waitingRequests.add(revision);
+            }
+        }
+
+        private boolean hasTasks() {
+            return requested != null || periodic != null || compaction != null;
         }
     }
 
@@ -113,18 +130,26 @@ final class ProgressNotifier {
 
     /** Serves a progress request once the cursor has reached the given revision. */
     void request(StreamState stream, long publishedRevision) {
-        stream.progress().requestedRevision = publishedRevision;
         notifier.expedite(stream);
+        stream.progress().addRequest(publishedRevision);
         startRequest(stream);
         writer.flushAll();
     }
 
-    /** Writes the progress response that has waited for its place among the queued responses. */
+    /** Runs one step of a stream's tasks ahead of the rest of its backlog. */
     void sendAmongEvents(StreamState stream) {
-        if (stream.hasWatchers()) {
-            writer.broadcastProgress(stream, stream.queuedProgress());
+        State state = stream.progress();
+        stream.setProgressWaiting(false);
+        runAmongEvents(state.requested);
+        runAmongEvents(state.periodic);
+        runAmongEvents(state.compaction);
+        stream.setProgressWaiting(state.hasTasks());
+    }
+
+    private void runAmongEvents(@Nullable Task task) {
+        if (task != null && task.step(true) == Outcome.DONE) {
+            onDone(task);
         }
-        onDone(Objects.requireNonNull(stream.progress().requested));
     }
 
     /** Resumes the suspended tasks of a stream. */
@@ -197,11 +222,11 @@ final class ProgressNotifier {
                 state.dueNanos = nowNanos + state.periodNanos;
             }
             if (announcing && stream.hasProgressWatchers()) {
-                state.compaction = new Task(stream, Reason.COMPACTION); // replaces one that is suspended
+                state.compaction = new Task(stream, Reason.COMPACTION, announcedCompaction); // replaces one that is suspended
                 tasks.add(state.compaction);
             }
             if (due && stream.hasProgressWatchers() && state.periodic == null) {
-                state.periodic = new Task(stream, Reason.PERIOD);
+                state.periodic = new Task(stream, Reason.PERIOD, 0);
                 tasks.add(state.periodic);
             }
         }
@@ -212,16 +237,16 @@ final class ProgressNotifier {
 
     private void startRequest(StreamState stream) {
         State state = stream.progress();
-        if (state.requested != null) {
-            state.requestedAgain = true;
+        if (state.waitingRequests.isEmpty() || (state.requested != null && !state.requested.servedInPart)) {
+            return;
+        }
+        Task task = new Task(stream, Reason.REQUEST, state.waitingRequests.remove());
+        state.requested = task;
+        if (task.minRevision <= synced.cursor()) {
+            run(task);
         } else {
-            state.requested = new Task(stream, Reason.REQUEST);
-            if (state.requestedRevision <= synced.cursor()) {
-                run(state.requested);
-            } else {
-                awaitingCursor.add(state.requested);
-                scheduler.schedule();
-            }
+            awaitingCursor.add(task);
+            scheduler.schedule();
         }
     }
 
@@ -238,9 +263,12 @@ final class ProgressNotifier {
     }
 
     private void run(Task task) {
-        switch (task.step()) {
+        switch (task.step(false)) {
             case MORE -> enqueue(task);
-            case SUSPENDED -> task.suspended = true;
+            case SUSPENDED -> {
+                task.suspended = true;
+                task.stream.setProgressWaiting(true);
+            }
             case DONE -> onDone(task);
         }
     }
@@ -253,11 +281,10 @@ final class ProgressNotifier {
             state.compaction = null;
         } else if (task == state.requested) {
             state.requested = null;
-            task.stream.setQueuedProgress(0);
-            if (state.requestedAgain) {
-                state.requestedAgain = false;
-                startRequest(task.stream);
-            }
+            startRequest(task.stream);
+        }
+        if (!state.hasTasks()) {
+            task.stream.setProgressWaiting(false);
         }
     }
 
@@ -265,10 +292,12 @@ final class ProgressNotifier {
     private final class Task {
         private final StreamState stream;
         private final Reason reason;
-        private final long compactionRevision = announcedCompaction;
         private final long minRevision;
         private boolean suspended;
         private boolean checkedFutureStarts;
+
+        /** Whether a request has been served among events, but not for all watchers. The next request replaces it. */
+        private boolean servedInPart;
 
         /**
          * Slots below this are yet to be visited. Counting down skips none when a removal shifts watchers to lower
@@ -278,50 +307,65 @@ final class ProgressNotifier {
 
         private int capacity;
 
-        Task(StreamState stream, Reason reason) {
+        Task(StreamState stream, Reason reason, long minRevision) {
             this.stream = stream;
             this.reason = reason;
-            minRevision = stream.progress().requestedRevision;
+            this.minRevision = minRevision;
             rewind();
         }
 
-        Outcome step() {
-            boolean answered = reason == Reason.REQUEST && this != stream.progress().requested;
-            if (answered || stream.isClosed() || !stream.hasWatchers()) {
+        /** @param amongEvents whether the task may overtake the stream's backlog */
+        Outcome step(boolean amongEvents) {
+            State state = stream.progress();
+            boolean current = this == state.requested || this == state.periodic || this == state.compaction;
+            if (!current || stream.isClosed() || !stream.hasWatchers()) {
                 return Outcome.DONE;
             }
             if (!notifier.drain(stream)) {
                 return Outcome.MORE;
             }
+            long revision = stream.sentRevision(synced.cursor());
+            BooleanSupplier canWrite = () -> canWrite(amongEvents);
+            if (revision < minRevision || !canWrite.getAsBoolean()) {
+                return Outcome.SUSPENDED;
+            }
             return switch (reason) {
-                case REQUEST -> serveRequest();
-                case PERIOD -> visitWatchers(stream::isWritableForProgress, this::notifyIfIdle);
-                case COMPACTION -> visitWatchers(stream::isWritable, this::notifyBeforeCompaction);
+                case REQUEST -> serveRequest(revision, canWrite);
+                case PERIOD -> visitWatchers(canWrite, watcher -> notifyIfIdle(watcher, revision));
+                case COMPACTION -> visitWatchers(canWrite, watcher -> notifyBeforeCompaction(watcher, revision));
             };
         }
 
-        private Outcome serveRequest() {
-            if (!stream.isWritableForProgress() && stream.sendQueue().isEmpty()) {
-                return Outcome.SUSPENDED;
+        private boolean canWrite(boolean amongEvents) {
+            if (amongEvents) {
+                return stream.isWritableAmongEvents();
             }
+            return reason == Reason.COMPACTION ? stream.isWritable() : stream.isWritableForProgress();
+        }
+
+        private Outcome serveRequest(long revision, BooleanSupplier canWrite) {
             if (stream.hasFutureWatchers() && !checkedFutureStarts) {
-                if (visitWatchers(() -> true, watcher -> watcher.startIfReached(synced.cursor())) == Outcome.MORE) {
+                if (visitWatchers(() -> true, watcher -> watcher.startIfReached(revision)) == Outcome.MORE) {
                     return Outcome.MORE;
                 }
                 checkedFutureStarts = true;
                 rewind();
             }
-            if (stream.canBroadcast(synced.cursor())) {
-                if (!stream.sendQueue().isEmpty()) {
-                    if (stream.queuedProgress() == 0) {
-                        stream.setQueuedProgress(synced.cursor());
-                    }
-                    return Outcome.SUSPENDED; // continues if the queue drains first, or a watcher is added
-                }
-                writer.broadcastProgress(stream, synced.cursor());
+            if (stream.canBroadcast(revision)) {
+                writer.broadcastProgress(stream, revision);
                 return Outcome.DONE;
             }
-            return visitWatchers(stream::isWritableForProgress, this::notifyIfSynced);
+            boolean behind = !stream.isWritableForProgress();
+            if (behind && servedInPart) {
+                return Outcome.SUSPENDED;
+            }
+            Outcome outcome = visitWatchers(canWrite, watcher -> notifyIfSynced(watcher, revision));
+            if (behind && outcome == Outcome.DONE && stream.progress().waitingRequests.isEmpty()) {
+                servedInPart = true; // the others get their response when the backlog is gone
+                rewind();
+                return Outcome.SUSPENDED;
+            }
+            return outcome;
         }
 
         private Outcome visitWatchers(BooleanSupplier canContinue, Consumer<Watcher> visitor) {
@@ -348,28 +392,31 @@ final class ProgressNotifier {
             slot = capacity;
         }
 
-        private void notifyIfSynced(Watcher watcher) {
-            if (watcher.canReportProgress(synced.cursor())) {
-                writer.writeProgress(watcher, synced.cursor());
+        /** Queued events tell a watcher as much, so it is notified as well only where etcd would notify it. */
+        private void notifyIfSynced(Watcher watcher, long revision) {
+            if (watcher.canReportProgress(revision) && (!watcher.hasQueuedResponses() || stream.isSynced())) {
+                writer.writeProgress(watcher, revision);
             }
         }
 
-        private void notifyIfIdle(Watcher watcher) {
+        private void notifyIfIdle(Watcher watcher, long revision) {
             if (watcher.options.progressNotify() && watcher.checkAndResetIdle()) {
-                notifyIfSynced(watcher);
+                notifyIfSynced(watcher, revision);
             }
         }
 
-        private void notifyBeforeCompaction(Watcher watcher) {
+        /** A watcher with queued responses needs none, because they are later than the compaction. */
+        private void notifyBeforeCompaction(Watcher watcher, long revision) {
             if (!watcher.options.progressNotify()) {
                 return;
             }
             if (watcher.state() != WatcherState.SYNCED) {
                 watcher.deferProgress();
-            } else if (!stream.hasBroadcast(compactionRevision)
-                    && watcher.resumesAtOrBelow(compactionRevision)
-                    && (watcher.canReportProgress(synced.cursor()) || !watcher.hasFutureStart())) {
-                watcher.advanceTo(synced.cursor() + 1);
+            } else if (!stream.hasBroadcast(minRevision)
+                    && !watcher.hasQueuedResponses()
+                    && watcher.resumesAtOrBelow(minRevision)
+                    && (watcher.canReportProgress(revision) || !watcher.hasFutureStart())) {
+                watcher.advanceTo(revision + 1);
                 writer.writeProgress(watcher, watcher.nextRevision() - 1);
             }
         }

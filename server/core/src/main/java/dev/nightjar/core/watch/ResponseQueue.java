@@ -31,6 +31,9 @@ final class ResponseQueue {
     /** The most entries that one scan reads for. Matching a large revision for many more than can be sent is quadratic. */
     private int scanSize = Integer.MAX_VALUE;
 
+    /** No response of a later revision has been sent. */
+    private long startedRevision;
+
     ResponseQueue(int capacity, WatcherMemory memory) {
         this.capacity = capacity;
         this.memory = memory;
@@ -45,8 +48,16 @@ final class ResponseQueue {
         if (entries.size() == capacity || !memory.tryAddQueued(ENTRY_BYTES, entries.size() >= ETCD_ENTRIES)) {
             return false;
         }
+        if (isEmpty()) {
+            startedRevision = watcher.nextRevision(); // other watchers may have got it directly
+        }
         entries.add(new Entry(watcher, watcher.nextRevision(), watcher.noPrevKvRevision()));
         return true;
+    }
+
+    /** Returns whether all queued responses have a later revision than those that were sent. */
+    boolean isBetweenRevisions() {
+        return firstRevision() > startedRevision;
     }
 
     Entry first() {
@@ -89,6 +100,7 @@ final class ResponseQueue {
 
     Entry remove() {
         Entry head = entries.remove();
+        startedRevision = head.revision();
         release(1);
         if (entries.isEmpty()) {
             clear();

@@ -91,8 +91,11 @@ final class StreamState {
     /** The revision of the last progress notification for the whole stream, or 0 if a watcher was added since. */
     private long broadcastRevision;
 
-    /** The revision of a progress response for the whole stream that follows the queued responses up to it, or 0. */
-    private long queuedProgress;
+    /** Whether a progress notification waits for the backlog. */
+    private boolean progressWaiting;
+
+    /** Whether events have been sent since {@link #progressWaiting} was set. */
+    private boolean progressOvertaken;
 
     StreamState(
             long number,
@@ -126,12 +129,18 @@ final class StreamState {
         return blockedWatchers == 0 && isWritable();
     }
 
+    /** Returns whether a notification of the {@link #sentRevision} would keep the stream in revision order. */
+    boolean isWritableAmongEvents() {
+        return sendQueue.isBetweenRevisions() && sink.isWritable();
+    }
+
     /** Returns the part of the backlog that can be served now. */
     Next next() {
         if (isClosed()) {
             return Next.NOTHING;
         }
-        if (isProgressDue() && sink.isWritable()) {
+        // Notifications alternate with events, because a client that stays a little behind always has a backlog.
+        if (progressWaiting && progressOvertaken && isWritableAmongEvents()) {
             return Next.PROGRESS;
         }
         if (read != Read.NONE) {
@@ -148,10 +157,6 @@ final class StreamState {
             return Next.OVERSIZED;
         }
         return sendQueue.isEmpty() ? Next.VICTIM : Next.QUEUED;
-    }
-
-    private boolean isProgressDue() {
-        return queuedProgress != 0 && queuedProgress < sendQueue.firstRevision();
     }
 
     /** Returns whether a queued response whose events have been read can be written. */
@@ -177,7 +182,6 @@ final class StreamState {
                 || priorityWatcher != null
                 || watchers.size() == 1
                 || first.nextRevision() > sendQueue.firstRevision()
-                || queuedProgress != 0
                 || !sink.isWritable()) {
             return null;
         }
@@ -281,12 +285,21 @@ final class StreamState {
         return progress;
     }
 
-    long queuedProgress() {
-        return queuedProgress;
+    /** Sets whether {@link #next} should make way for a notification after the next events. */
+    void setProgressWaiting(boolean waiting) {
+        if (waiting != progressWaiting) {
+            progressWaiting = waiting;
+            progressOvertaken = false;
+        }
     }
 
-    void setQueuedProgress(long revision) {
-        queuedProgress = revision;
+    void onEventsSent() {
+        progressOvertaken = true;
+    }
+
+    /** Returns the revision up to which the synced watchers have been sent their events, if none is pending. */
+    long sentRevision(long cursor) {
+        return Math.min(cursor, sendQueue.firstRevision() - 1);
     }
 
     /** Returns whether one notification can cover all watchers, given that the synced ones have reached a revision. */
@@ -350,7 +363,6 @@ final class StreamState {
         watchers.add(watcher);
         memory.addWatchers(WatcherMemory.bytesOf(watcher.range().keys()));
         broadcastRevision = 0;
-        queuedProgress = 0;
         progressWatchers += watcher.options.progressNotify() ? 1 : 0;
     }
 

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * The requests of one client stream; etcd's {@code watchStream}. Responses go to the stream's {@link WatchSink}.
  *
  * <p>All methods must be called on the shard's event loop, in the order in which the requests arrived. The caller
- * checks permissions and memory, and applies backpressure by submitting requests only while the sink is writable. After
+ * checks permissions and memory, and applies backpressure by limiting the requests while the sink is not writable. After
  * {@link #close}, all methods do nothing.
  */
 public final class WatchStream {

@@ -39,6 +39,9 @@ final class Watcher extends WatchedRange.Member<Watcher> {
     /** Distinguishes a closed watcher from a new one, whose state is also {@code CLOSED}. */
     private static final int REGISTERED = 1 << 7;
 
+    /** It has been sent events since it became synced, so its client is not ahead of the send queue. */
+    private static final int SENT_SINCE_SYNCED = 1 << 8;
+
     final StreamState stream;
     final long id;
     final WatchOptions options;
@@ -102,10 +105,10 @@ final class Watcher extends WatchedRange.Member<Watcher> {
     /** Advances the next revision without sending anything. Never moves back. */
     void advanceTo(long revision) {
         if (revision > nextRevision) {
+            startIfReached(nextRevision);
             nextRevision = revision;
             set(STARTS_AT_COMPACTION, false);
             set(UNREPORTED, true);
-            setFutureStart(false);
         }
     }
 
@@ -117,10 +120,12 @@ final class Watcher extends WatchedRange.Member<Watcher> {
 
     void onEventsSent() {
         set(IDLE, false);
+        set(SENT_SINCE_SYNCED, true);
+        stream.onEventsSent();
     }
 
     void onSynced() {
-        set(PROGRESS_DEFERRED | DENSE, false);
+        set(PROGRESS_DEFERRED | DENSE | SENT_SINCE_SYNCED, false);
         if (!hasFutureStart()) {
             stream.forbidBroadcastBelow(nextRevision - 1);
         }
@@ -144,10 +149,20 @@ final class Watcher extends WatchedRange.Member<Watcher> {
         return has(PROGRESS_DEFERRED) && has(UNREPORTED) && !hasFutureStart();
     }
 
-    /** Returns whether a progress notification at the cursor would be both true and not before the start revision. */
-    boolean canReportProgress(long cursor) {
-        startIfReached(cursor);
-        return state() == WatcherState.SYNCED && nextRevision <= (hasFutureStart() ? cursor : cursor + 1);
+    /**
+     * Returns whether a progress notification at the stream's {@linkplain StreamState#sentRevision sent revision} would be
+     * true, and neither before the start revision nor before an earlier response.
+     */
+    boolean canReportProgress(long revision) {
+        startIfReached(revision);
+        if (state() != WatcherState.SYNCED) {
+            return false;
+        }
+        return hasQueuedResponses() ? has(SENT_SINCE_SYNCED) : !hasFutureStart() && nextRevision <= revision + 1;
+    }
+
+    boolean hasQueuedResponses() {
+        return queuedResponses > 0;
     }
 
     boolean hasFutureStart() {
@@ -161,7 +176,8 @@ final class Watcher extends WatchedRange.Member<Watcher> {
     }
 
     void startIfReached(long cursor) {
-        if (nextRevision <= cursor) {
+        if (hasFutureStart() && nextRevision <= cursor) {
+            stream.forbidBroadcastBelow(nextRevision);
             setFutureStart(false);
         }
     }

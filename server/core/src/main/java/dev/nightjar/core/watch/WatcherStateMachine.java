@@ -151,7 +151,6 @@ final class WatcherStateMachine {
         }
         addQueuedResponses(stream.sendQueue().remove().watcher(), -1);
         if (stream.sendQueue().isEmpty()) {
-            stream.setQueuedProgress(0);
             victims.removeQueued(stream);
             onUnblocked.accept(stream);
         }

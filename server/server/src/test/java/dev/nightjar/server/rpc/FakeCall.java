@@ -41,6 +41,7 @@ public class FakeCall implements RawCall, CallAccount.Owner {
     public boolean canAllocate = true;
 
     public boolean writable = true;
+    public boolean autoRead = true;
     public Runnable onMemoryAvailable = () -> {};
     public ResourcePool pool = new ResourcePool(1L << 30, 1L << 30, 256 << 20, System::nanoTime);
     private @Nullable CallAccount memory;
@@ -174,7 +175,9 @@ public class FakeCall implements RawCall, CallAccount.Owner {
     }
 
     @Override
-    public void setAutoRead(boolean enabled) {}
+    public void setAutoRead(boolean enabled) {
+        autoRead = enabled;
+    }
 
     @Override
     public CallAccount memory() {

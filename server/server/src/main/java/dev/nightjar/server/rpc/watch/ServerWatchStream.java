@@ -47,10 +47,13 @@ import org.slf4j.LoggerFactory;
  * {@link WatchStream}. The <em>send path</em> ({@code sendLoop}) is the {@link WatchSink}: it encodes all responses of
  * a dispatch round into one buffer and sends that to the call.
  *
- * <p>While the call is not {@linkplain #isWritable writable}, the shard holds events back
- * and reading is paused, so that control responses cannot accumulate either.
+ * <p>While the call is not {@linkplain #isWritable writable}, the shard holds events back. Requests are still
+ * served, up to a limit, so that their responses cannot accumulate either.
  */
 final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMemory {
+    /** Requests that are served until the client reads again; the size of etcd's channel for control responses. */
+    static final int MAX_REQUESTS_WHILE_BLOCKED = 128;
+
     /** The buffer is flushed at this size, while it is still in the CPU cache. */
     private static final int FLUSH_BYTES = 32 * 1024;
 
@@ -75,6 +78,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
     /** Responses for other watchers, such as cancellations, that wait for the end of a chunked response. */
     private final ArrayDeque<Responses> deferredResponses = new ArrayDeque<>(0);
 
+    private int requestsWhileBlocked;
     private long headerRevision;
     private @Nullable EventHead head;
 
@@ -130,9 +134,14 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
             case REQUESTUNION_NOT_SET -> LOG.debug("ignored an empty watch request");
         }
         flush();
-        if (!isWritable()) {
+        if (!isWritable() && ++requestsWhileBlocked >= MAX_REQUESTS_WHILE_BLOCKED) {
             call.setAutoRead(false);
         }
+    }
+
+    private void resumeRequests() {
+        requestsWhileBlocked = 0;
+        call.setAutoRead(true);
     }
 
     private void create(WatchCreateRequest request) {
@@ -188,7 +197,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
     @Override
     public void onWritable() {
         if (chunked == null) {
-            call.setAutoRead(true);
+            resumeRequests();
         }
         stream.onWritable();
         flush();
@@ -285,12 +294,10 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
         return fields == null ? null : batch -> fields.accept(Unpooled.wrappedBuffer(encoder.encodeEvents(batch)));
     }
 
-    /** Pauses reading until the last chunk, because responses to further requests would have to wait. */
     @Override
     public void beginChunked(long watchId, long headerRevision, boolean fragment, long eventBytes) {
         flush();
         chunked = new ChunkedEvents(watchId, head(headerRevision), fragment, Math.toIntExact(eventBytes), false);
-        call.setAutoRead(false);
     }
 
     @Override
@@ -326,9 +333,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
             while (!deferredResponses.isEmpty()) {
                 send(deferredResponses.remove());
             }
-            if (call.isWritable()) {
-                call.setAutoRead(true);
-            }
+            resumeRequests();
         }
     }
 

@@ -66,8 +66,13 @@ final class ServerWatchStreamTest {
         store.close();
     }
 
-    private void watch(FakeCall call, String key) {
+    private ServerWatchStream watch(FakeCall call, String key) {
         var stream = new ServerWatchStream(call, encoder, buffers, shard, new NoopRequestObserver(), NoAuth.INSTANCE);
+        create(stream, key);
+        return stream;
+    }
+
+    private static void create(ServerWatchStream stream, String key) {
         WatchRequest request = WatchRequest.newBuilder()
                 .setCreateRequest(WatchCreateRequest.newBuilder().setKey(ByteString.copyFromUtf8(key)))
                 .build();
@@ -156,6 +161,22 @@ final class ServerWatchStreamTest {
         txn.end();
         publish();
         assertThat(calls).extracting(call -> call.messages.size()).containsExactlyInAnyOrder(1, 2);
+    }
+
+    @Test
+    void blocked_stream_serves_a_limited_number_of_requests_until_its_client_reads() {
+        ServerWatchStream stream = watch(first, "a");
+        for (int round = 0; round < 2; round++) {
+            first.writable = false;
+            for (int i = 0; i < ServerWatchStream.MAX_REQUESTS_WHILE_BLOCKED; i++) {
+                assertThat(first.autoRead).isTrue();
+                create(stream, "a");
+            }
+            assertThat(first.autoRead).isFalse();
+            first.writable = true;
+            stream.onWritable();
+        }
+        assertThat(first.messages).hasSize(1 + 2 * ServerWatchStream.MAX_REQUESTS_WHILE_BLOCKED);
     }
 
     @Test
