@@ -265,7 +265,7 @@ final class BacklogSender {
             watcher.onReported(events.lastRevision());
         }
         if (events.isCompacted() && watcher.state() != WatcherState.CLOSED) {
-            watchers.cancelCompacted(watcher, history.compactedRevision());
+            watchers.cancelCompacted(watcher);
         }
         if (response.queued()) {
             watchers.dequeue(stream);

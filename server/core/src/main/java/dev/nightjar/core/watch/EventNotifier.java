@@ -414,7 +414,7 @@ final class EventNotifier {
             if (watcher.state() == WatcherState.SYNCED) {
                 watcher.advanceTo(next);
                 if (watcher.nextRevision() < compacted) {
-                    watchers.cancelCompacted(watcher, compacted);
+                    watchers.cancelCompacted(watcher);
                 }
             }
         }

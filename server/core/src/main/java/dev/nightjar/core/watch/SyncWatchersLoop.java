@@ -193,7 +193,7 @@ final class SyncWatchersLoop {
             case RETRY -> watchers.retry(watcher);
             case NOT_WRITABLE -> watchers.toVictim(watcher);
             case OVERSIZED -> watchers.toChunked(watcher);
-            case COMPACTED -> watchers.cancelCompacted(watcher, history.compactedRevision());
+            case COMPACTED -> watchers.cancelCompacted(watcher);
             case NOT_CACHED -> {
                 if (pass.mode() == CatchUpPass.Mode.COLD) {
                     watchers.toChunked(watcher); // the values do not stay cached, so another pass might fail too

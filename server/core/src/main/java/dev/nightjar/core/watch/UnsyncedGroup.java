@@ -28,6 +28,7 @@ import org.jspecify.annotations.Nullable;
  *   <li><em>Distant</em> watchers lag by more than one scan can read. They first try a {@link KeyLookup}; lookups
  *       alternate with scans.
  *   <li><em>Cold</em> watchers need previous values from disk. They get every other pass, which no one else joins.
+ *   <li><em>Delayed</em> watchers wait in the {@link RetryThrottle}.
  * </ul>
  *
  * <pre>
@@ -40,6 +41,7 @@ import org.jspecify.annotations.Nullable;
 final class UnsyncedGroup {
     private static final int MAX_INLINE_WATCHERS = 1000;
 
+    private final RetryThrottle retries;
     private final WatchHistory history;
     private final WatchLimits limits;
     private final long hashSeed;
@@ -58,7 +60,8 @@ final class UnsyncedGroup {
     /** The latest scan of the sweep, while it is being read. */
     private @Nullable HistoryScan<?> sweep;
 
-    UnsyncedGroup(WatchHistory history, WatchLimits limits, long hashSeed) {
+    UnsyncedGroup(RetryThrottle retries, WatchHistory history, WatchLimits limits, long hashSeed) {
+        this.retries = retries;
         this.history = history;
         this.limits = limits;
         this.hashSeed = hashSeed;
@@ -72,6 +75,23 @@ final class UnsyncedGroup {
                     .computeIfAbsent(watcher.nextRevision(), _ -> new Watcher.Queue())
                     .add(watcher);
         }
+    }
+
+    /** Adds a watcher that starts in the past. */
+    void addNew(Watcher watcher) {
+        if (watcher.stream.sink().throttlesRetries() && retries.isRetry(watcher)) {
+            addDelayed(watcher, () -> add(watcher));
+        } else {
+            add(watcher);
+        }
+    }
+
+    void addDelayed(Watcher watcher, Runnable onDue) {
+        retries.delay(watcher, onDue);
+    }
+
+    void removeDelayed(Watcher watcher) {
+        retries.remove(watcher);
     }
 
     void addCold(Watcher watcher) {

@@ -35,6 +35,7 @@ public final class WatchShard {
     private final SyncedGroup synced;
     private final StreamRegistry streams;
     private final ResponseWriter writer;
+    private final RetryThrottle retries;
     private final WatcherStateMachine watchers;
     private final EventNotifier notifier;
     private final SyncWatchersLoop syncWatchers;
@@ -58,6 +59,7 @@ public final class WatchShard {
             WatchHistory history,
             WatchLimits limits,
             WatchObserver observer,
+            RetryThrottle.RecentRequests recentRequests,
             LongSupplier streamNumbers) {
         this.history = history;
         this.limits = limits;
@@ -68,7 +70,8 @@ public final class WatchShard {
         nextRetentionCheckNanos = scheduler.nanoTime();
 
         synced = new SyncedGroup(hashSeed);
-        UnsyncedGroup unsynced = new UnsyncedGroup(history, limits, hashSeed);
+        retries = new RetryThrottle(scheduler, recentRequests);
+        UnsyncedGroup unsynced = new UnsyncedGroup(retries, history, limits, hashSeed);
         VictimGroup victims = new VictimGroup(scheduler, history, observer);
         streams = new StreamRegistry(victims, scheduler, observer);
         writer = new ResponseWriter(streams, history, limits, observer);
@@ -132,11 +135,7 @@ public final class WatchShard {
 
     /** Cancels every watcher as if its history had been compacted. For fault injection. */
     public void cancelAllAsCompacted() {
-        for (Watcher watcher : streams.allWatchers()) {
-            if (!watcher.stream.isClosed()) {
-                watchers.cancelCompacted(watcher, history.compactedRevision());
-            }
-        }
+        streams.allWatchers().forEach(watchers::cancelCompactedNow);
         flush();
     }
 
@@ -194,6 +193,7 @@ public final class WatchShard {
             notifier.skipDelay();
         }
         boolean more = notifier.notifyWatchers();
+        more |= retries.runDue();
         more |= backlog.sendBacklogs();
         more |= syncWatchers.syncWatchers();
         more |= progress.sendProgress(compaction);

@@ -33,6 +33,14 @@ public interface WatchSink {
         return false;
     }
 
+    /**
+     * Returns whether the client relies on etcd's delays to limit its retries. If so, a cancellation by compaction and a
+     * repeated catch-up wait for up to 100 ms.
+     */
+    default boolean throttlesRetries() {
+        return false;
+    }
+
     /** Returns whether memory is short, so that any response larger than one chunk should be chunked. */
     default boolean prefersChunks() {
         return false;

@@ -169,13 +169,15 @@ public final class WatchStream {
         long id = request.watchId() == 0 ? allocateId() : request.watchId();
         stream.removeCompactedId(id);
         sink.created(id, published);
+        if (isClosed()) {
+            return;
+        }
         long start = request.startRevision();
+        Watcher watcher =
+                new Watcher(stream, id, request.ranges(), request.options(), start == 0 ? published + 1 : start);
         if (start > 0 && (start < compacted || (compacted > 0 && history.isFromOtherRestore(start)))) {
-            stream.addCompactedId(id);
-            sink.compacted(id, compacted);
-        } else if (!isClosed()) {
-            Watcher watcher =
-                    new Watcher(stream, id, request.ranges(), request.options(), start == 0 ? published + 1 : start);
+            watchers.registerCompacted(watcher);
+        } else {
             watcher.setFutureStart(start > notifier.cursor());
             if (start == compacted) {
                 watcher.markStartsAtCompaction();

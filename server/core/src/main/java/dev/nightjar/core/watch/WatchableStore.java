@@ -32,6 +32,7 @@ public final class WatchableStore {
     private final WatchObserver observer;
     private final EventHistory recent;
     private final List<WatchShard> shards = new CopyOnWriteArrayList<>();
+    private final RetryThrottle.RecentRequests recentRequests = new RetryThrottle.RecentRequests();
     private final AtomicLong streamNumbers = new AtomicLong();
 
     private volatile long maxHistoryBytes = Long.MAX_VALUE;
@@ -50,7 +51,7 @@ public final class WatchableStore {
     /** Creates the shard of one event loop. Thread-safe. */
     public WatchShard openShard(WatchEnvironment environment) {
         WatchShard shard = new WatchShard(
-                environment, new WatchHistory(store, recent), limits, observer, streamNumbers::incrementAndGet);
+                environment, new WatchHistory(store, recent), limits, observer, recentRequests, streamNumbers::incrementAndGet);
         shards.add(shard);
         return shard;
     }

@@ -42,6 +42,9 @@ final class Watcher extends WatchedRange.Member<Watcher> {
     /** It has been sent events since it became synced, so its client is not ahead of the send queue. */
     private static final int SENT_SINCE_SYNCED = 1 << 8;
 
+    /** Its history is lost, and only its final response is left to send. */
+    private static final int COMPACTED = 1 << 9;
+
     final StreamState stream;
     final long id;
     final WatchOptions options;
@@ -59,9 +62,9 @@ final class Watcher extends WatchedRange.Member<Watcher> {
         this.nextRevision = nextRevision;
     }
 
-    /** Returns the state, which is {@code CLOSED} as soon as the stream is closed. */
+    /** Returns the state, which is {@code CLOSED} as soon as the stream is closed or the history is lost. */
     WatcherState state() {
-        return stream.isClosed() ? WatcherState.CLOSED : state;
+        return stream.isClosed() || has(COMPACTED) ? WatcherState.CLOSED : state;
     }
 
     /** Returns the group that still contains the watcher; those of a closed stream are removed gradually. */
@@ -82,6 +85,10 @@ final class Watcher extends WatchedRange.Member<Watcher> {
     /** Returns the revision of the watcher's first response in the send queue, or 0 if there is none. */
     long firstQueuedRevision() {
         return queuedResponses > 0 ? stream.sendQueue().firstRevisionOf(this) : 0;
+    }
+
+    void markCompacted() {
+        set(COMPACTED, true);
     }
 
     boolean isNew() {

@@ -26,7 +26,8 @@ import org.jspecify.annotations.Nullable;
  *   UNSYNCED   VICTIM     its stream is not writable                             toVictim, prepareCatchUp
  *   VICTIM     UNSYNCED   its stream is writable again                           toUnsynced
  *   (open)     CLOSED     the client cancels it                                  cancel
- *   (open)     CLOSED     its next revision is compacted                         cancelCompacted
+ *   (any)      UNSYNCED   its next revision is compacted                         cancelCompacted
+ *   (open)     CLOSED     the response that says so is due                       cancelCompactedNow
  *   (open)     CLOSED     its stream is closed                                   release
  * </pre>
  *
@@ -84,7 +85,8 @@ final class WatcherStateMachine {
         if (synced.canJoin(watcher)) {
             toSynced(watcher);
         } else {
-            toUnsynced(watcher);
+            setState(watcher, WatcherState.UNSYNCED);
+            unsynced.addNew(watcher);
         }
         scheduler.schedule();
     }
@@ -196,7 +198,7 @@ final class WatcherStateMachine {
         } else if (synced.canJoin(watcher)) {
             toSynced(watcher);
         } else if (history.isLost(watcher.nextRevision())) {
-            cancelCompacted(watcher, history.compactedRevision());
+            cancelCompacted(watcher);
         } else {
             return true;
         }
@@ -210,15 +212,41 @@ final class WatcherStateMachine {
         release(watcher);
     }
 
-    /** Removes a watcher and sends its final response, which carries {@code compact_revision}. */
-    void cancelCompacted(Watcher watcher, long compactedRevision) {
-        cancel(watcher);
-        watcher.stream.addCompactedId(watcher.id);
-        writer.writeCompacted(watcher, compactedRevision);
+    /** Adds a new watcher whose start revision is compacted, and cancels it. */
+    void registerCompacted(Watcher watcher) {
+        watcher.stream.add(watcher);
+        count++;
+        cancelCompacted(watcher);
+        scheduler.schedule();
+    }
+
+    /**
+     * Ends a watcher with a response that carries {@code compact_revision}. While the {@link RetryThrottle} delays that,
+     * the watcher gets nothing else and counts as unsynced, so that no progress notification covers it.
+     */
+    void cancelCompacted(Watcher watcher) {
+        setState(watcher, WatcherState.UNSYNCED);
+        watcher.markCompacted();
+        watcher.stream.endPriority(watcher);
+        unblock(watcher);
+        if (watcher.stream.sink().throttlesRetries()) {
+            unsynced.addDelayed(watcher, () -> cancelCompactedNow(watcher));
+        } else {
+            cancelCompactedNow(watcher);
+        }
+    }
+
+    void cancelCompactedNow(Watcher watcher) {
+        if (!watcher.stream.isClosed()) {
+            cancel(watcher);
+            watcher.stream.addCompactedId(watcher.id);
+            writer.writeCompacted(watcher, history.compactedRevision());
+        }
     }
 
     /** Releases what a watcher holds in the shard. A queue that contains it skips it later. */
     void release(Watcher watcher) {
+        unsynced.removeDelayed(watcher);
         watcher.stream.releaseMemory(watcher);
         setState(watcher, WatcherState.CLOSED);
         watcher.dropKeys(); // which are no longer charged
@@ -306,7 +334,9 @@ final class WatcherStateMachine {
         long oldest = Long.MAX_VALUE;
         int visits = 0;
         for (Watcher watcher = firstLagging; watcher != null; watcher = watcher.next()) {
-            oldest = minReadable(oldest, watcher.nextRevision());
+            if (watcher.state() != WatcherState.CLOSED) {
+                oldest = minReadable(oldest, watcher.nextRevision());
+            }
             if (++visits > MAX_VISITS) {
                 return 0;
             }

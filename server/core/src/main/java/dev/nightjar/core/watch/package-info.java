@@ -15,6 +15,7 @@
  *   victims                 VictimGroup                          a victim holds no events and resumes as unsynced
  *   notify                  EventNotifier                        runs after the write, for several revisions at once
  *   syncWatchersLoop        SyncWatchersLoop                     driven by events, not by a 100 ms timer
+ *   its 100 ms period       RetryThrottle                        delays only what a client may retry in a loop
  *   syncVictimsLoop         BacklogSender                        driven by the stream's writability
  *   progress, progressAll   ProgressNotifier                     also notifies before a compaction
  *   (none)                  ChunkedRevision                      streams a revision that is too large for memory

@@ -99,6 +99,11 @@ class CheckedSink implements WatchSink {
         return batching;
     }
 
+    @Override
+    public boolean throttlesRetries() {
+        return !batching;
+    }
+
     void toggleLowMemory() {
         lowMemory = !lowMemory;
     }

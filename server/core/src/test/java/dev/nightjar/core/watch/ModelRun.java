@@ -280,6 +280,7 @@ final class ModelRun {
 
     private void finish() {
         clients.forEach(ModelClient::readAll);
+        runFor(2 * RetryThrottle.PERIOD_NANOS); // a delayed catch-up can end in a delayed cancellation
         runAll();
         clients.forEach(client -> client.sink().assertComplete());
         server.assertSynced(clients.stream()
@@ -299,8 +300,12 @@ final class ModelRun {
 
     /** Runs all queued tasks, including those delayed by the throttle. */
     private void runAll() {
+        runFor(WatchLimits.DEFAULT.maxThrottleDelay().toNanos());
+    }
+
+    private void runFor(long nanos) {
         runQueued();
-        long left = WatchLimits.DEFAULT.maxThrottleDelay().toNanos();
+        long left = nanos;
         while (left > 0) {
             left = server.timer.advance(left);
             runQueued();

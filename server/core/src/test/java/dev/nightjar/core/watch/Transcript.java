@@ -26,6 +26,7 @@ final class Transcript implements WatchSink {
     private boolean inChunked;
     private boolean prefersChunks;
     private boolean batching;
+    private boolean throttled;
     private boolean fragments;
     private String chunkPrefix = "";
 
@@ -65,6 +66,15 @@ final class Transcript implements WatchSink {
     @Override
     public boolean allowsBatching() {
         return batching;
+    }
+
+    void throttleRetries() {
+        throttled = true;
+    }
+
+    @Override
+    public boolean throttlesRetries() {
+        return throttled;
     }
 
     void preferChunks(boolean preferred) {

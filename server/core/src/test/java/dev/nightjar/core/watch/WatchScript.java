@@ -40,6 +40,7 @@ import org.jspecify.annotations.Nullable;
  *   STREAM allow N|all    the stream accepts N more responses
  *   STREAM chunks yes|no  whether the sink prefers chunked responses
  *   STREAM batch          the sink allows batching
+ *   STREAM throttle       the sink throttles retries
  * </pre>
  */
 final class WatchScript {
@@ -285,6 +286,7 @@ final class WatchScript {
                 }
             }
             case "chunks" -> sink(name).preferChunks(words[1].equals("yes"));
+            case "throttle" -> sink(name).throttleRetries();
             case "batch" -> sink(name).allowBatching();
             default -> throw new IllegalArgumentException(words[0]);
         }

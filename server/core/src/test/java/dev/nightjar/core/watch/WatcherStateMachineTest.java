@@ -74,7 +74,8 @@ class WatcherStateMachineTest {
         var victims = new VictimGroup(scheduler, history, WatchObserver.NONE);
         var streams = new StreamRegistry(victims, scheduler, WatchObserver.NONE);
         var writer = new ResponseWriter(streams, history, LIMITS, WatchObserver.NONE);
-        var unsynced = new UnsyncedGroup(history, LIMITS, 0);
+        var retries = new RetryThrottle(scheduler, new RetryThrottle.RecentRequests());
+        var unsynced = new UnsyncedGroup(retries, history, LIMITS, 0);
         return new WatcherStateMachine(
                 new SyncedGroup(0), unsynced, victims, writer, history, scheduler, WatchObserver.NONE, _ -> {});
     }

@@ -239,6 +239,11 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
     }
 
     @Override
+    public boolean throttlesRetries() {
+        return true;
+    }
+
+    @Override
     public boolean prefersChunks() {
         return call.memory().isLow();
     }
