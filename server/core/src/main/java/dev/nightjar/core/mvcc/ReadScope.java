@@ -103,16 +103,40 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
         if (record != null) {
             return record;
         }
-        long address;
-        RecordStore.Snapshot log;
+        return read(locate(key, revision));
+    }
+
+    /** Returns the address of a key's record at a revision, or 0. The scope can {@link #read} it until it is closed. */
+    long locate(byte[] key, long revision) {
         long stamp = index().lock().readLock();
         try {
-            address = index().find(key, revision);
-            log = log();
+            long address = index().find(key, revision);
+            if (address != 0) {
+                var _ = log();
+            }
+            return address;
         } finally {
             index().lock().unlockRead(stamp);
         }
-        return address == 0 ? null : log.read(address);
+    }
+
+    /** Returns the record at an address from {@link #locate}, even if it has been moved or compacted since. */
+    @Nullable
+    StoredRecord read(long address) {
+        if (address == 0) {
+            return null;
+        }
+        List<RecordStore.Snapshot> held;
+        synchronized (this) {
+            held = List.copyOf(snapshots); // the read may wait for the disk
+        }
+        for (RecordStore.Snapshot snapshot : held.reversed()) {
+            StoredRecord record = snapshot.read(address);
+            if (record != null) {
+                return record;
+            }
+        }
+        return null;
     }
 
     /** Opens another scope with the same references; returns null if this one is closed. */

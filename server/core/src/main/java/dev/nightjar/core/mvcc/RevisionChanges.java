@@ -6,7 +6,10 @@ package dev.nightjar.core.mvcc;
 
 import org.jspecify.annotations.Nullable;
 
-/** An iterator over the changes of consecutive revisions, unaffected by later compactions. Not thread-safe. */
+/**
+ * An iterator over the changes of consecutive revisions, unaffected by later compactions. It has the previous value of
+ * the change that it returned last, and one that it has found once is found again after a restart. Not thread-safe.
+ */
 public interface RevisionChanges extends PreviousValues, AutoCloseable {
     /** Returns the next change, or null at the end. */
     @Nullable
@@ -14,6 +17,14 @@ public interface RevisionChanges extends PreviousValues, AutoCloseable {
 
     /** Rewinds to the first change. */
     void restart();
+
+    /** Returns the heap taken by the addresses of previous values that a segment merge had moved. */
+    default long addressBytes() {
+        return 0;
+    }
+
+    /** Frees the {@link #addressBytes} for good. A compaction can then remove those previous values. */
+    default void dropAddresses() {}
 
     /** Returns what this iterator keeps from being reclaimed. Thread-safe. */
     Retention retention();

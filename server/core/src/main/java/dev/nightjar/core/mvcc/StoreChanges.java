@@ -11,7 +11,9 @@ import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.StoredRecord;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
@@ -245,12 +247,20 @@ final class StoreChanges implements ChangeSource {
 
     /** Iterates over one snapshot of the log. */
     static final class LogIterator implements RevisionChanges {
+        private static final int PAGE_ADDRESSES = 1024;
 
         private final RecordStore.Snapshot snapshot;
         private final ReadScope scope;
         private final long fromRevision;
         private final long toRevision;
         private RecordStore.Cursor cursor;
+        private long position;
+
+        /**
+         * The addresses of moved previous values, in pages by position; null once dropped. Only the index knows them, and
+         * pinning it instead would let a slow client delay compactions.
+         */
+        private @Nullable Map<Long, long[]> movedAddresses = new HashMap<>();
 
         private LogIterator(ReadScope scope, RecordStore.Snapshot snapshot, long fromRevision, long toRevision) {
             this.snapshot = snapshot;
@@ -270,6 +280,7 @@ final class StoreChanges implements ChangeSource {
         @Override
         public @Nullable Change next() {
             StoredRecord record = cursor.next();
+            position++;
             return record == null ? null : new Change(record, scope);
         }
 
@@ -279,7 +290,18 @@ final class StoreChanges implements ChangeSource {
         }
 
         @Override
+        public long addressBytes() {
+            return movedAddresses == null ? 0 : (long) movedAddresses.size() * PAGE_ADDRESSES * Long.BYTES;
+        }
+
+        @Override
+        public void dropAddresses() {
+            movedAddresses = null;
+        }
+
+        @Override
         public void restart() {
+            position = 0;
             cursor = snapshot.cursor(fromRevision, toRevision);
         }
 
@@ -300,6 +322,14 @@ final class StoreChanges implements ChangeSource {
             StoredRecord record = snapshot.read(change.previousAddress());
             if (record != null) {
                 return read.apply(record);
+            }
+            if (movedAddresses != null) {
+                long[] page = movedAddresses.computeIfAbsent(position / PAGE_ADDRESSES, _ -> new long[PAGE_ADDRESSES]);
+                int slot = (int) (position % PAGE_ADDRESSES);
+                if (page[slot] == 0) {
+                    page[slot] = scope.locate(change.key(), change.revision() - 1);
+                }
+                return read.apply(scope.read(page[slot]));
             }
             // Use a separate scope, so that a long response does not accumulate newer snapshots.
             try (ReadScope lookup = scope.factory().open()) {

@@ -241,6 +241,7 @@ final class BacklogSender {
     private void onChunkRead(StreamState stream) {
         ChunkedResponse response = stream.chunked();
         ChunkedRevision events = response.events();
+        stream.chargeChunked();
         Throwable failure = events.failure();
         if (stream.isClosed()) {
             stream.endChunked();

@@ -222,7 +222,8 @@ final class ProgressNotifier {
                 state.dueNanos = nowNanos + state.periodNanos;
             }
             if (announcing && stream.hasProgressWatchers()) {
-                state.compaction = new Task(stream, Reason.COMPACTION, announcedCompaction); // replaces one that is suspended
+                state.compaction =
+                        new Task(stream, Reason.COMPACTION, announcedCompaction); // replaces one that is suspended
                 tasks.add(state.compaction);
             }
             if (due && stream.hasProgressWatchers() && state.periodic == null) {
@@ -360,7 +361,9 @@ final class ProgressNotifier {
                 return Outcome.SUSPENDED;
             }
             Outcome outcome = visitWatchers(canWrite, watcher -> notifyIfSynced(watcher, revision));
-            if (behind && outcome == Outcome.DONE && stream.progress().waitingRequests.isEmpty()) {
+            if (behind
+                    && outcome == Outcome.DONE
+                    && stream.progress().waitingRequests.isEmpty()) {
                 servedInPart = true; // the others get their response when the backlog is gone
                 rewind();
                 return Outcome.SUSPENDED;

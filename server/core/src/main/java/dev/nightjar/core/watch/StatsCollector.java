@@ -164,7 +164,8 @@ final class StatsCollector {
                 queuedBytes += stream.sink().queuedBytes();
                 if (!stream.sendQueue().isEmpty()) {
                     visits += QUEUE_VISITS;
-                    stream.sendQueue().syncedWatchers()
+                    stream.sendQueue()
+                            .syncedWatchers()
                             .forEach((watcher, revision) ->
                                     addLagging(watcher, Math.max(0, publishedRevision + 1 - revision)));
                 }

@@ -82,6 +82,7 @@ final class StreamState {
     private final Watcher.Queue victims = new Watcher.Queue();
     private final Watcher.Queue oversized = new Watcher.Queue();
     private volatile @Nullable ChunkedResponse chunked;
+    private long chunkedBytes;
     private Read read = Read.NONE;
     private @Nullable Watcher priorityWatcher;
 
@@ -264,12 +265,30 @@ final class StreamState {
         return Objects.requireNonNull(chunked);
     }
 
+    /** Charges what the chunked response has allocated in its last read, or makes it free that if memory is short. */
+    void chargeChunked() {
+        ChunkedRevision events = chunked().events();
+        if (!tryChargeChunked(events.addressBytes())) {
+            events.dropAddresses();
+            var _ = tryChargeChunked(0);
+        }
+    }
+
+    private boolean tryChargeChunked(long bytes) {
+        if (bytes != chunkedBytes && !memory.tryAddQueued(bytes - chunkedBytes, false)) {
+            return false;
+        }
+        chunkedBytes = bytes;
+        return true;
+    }
+
     /** Releases the chunked response, if there is one. */
     void endChunked() {
         ChunkedResponse response = chunked;
         chunked = null;
         if (response != null) {
             response.events().close();
+            var _ = tryChargeChunked(0);
         }
     }
 

@@ -51,7 +51,12 @@ public final class WatchableStore {
     /** Creates the shard of one event loop. Thread-safe. */
     public WatchShard openShard(WatchEnvironment environment) {
         WatchShard shard = new WatchShard(
-                environment, new WatchHistory(store, recent), limits, observer, recentRequests, streamNumbers::incrementAndGet);
+                environment,
+                new WatchHistory(store, recent),
+                limits,
+                observer,
+                recentRequests,
+                streamNumbers::incrementAndGet);
         shards.add(shard);
         return shard;
     }

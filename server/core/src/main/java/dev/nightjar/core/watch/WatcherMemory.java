@@ -27,7 +27,7 @@ public interface WatcherMemory {
     default void addWatchers(long bytes) {}
 
     /**
-     * Charges entries of the send queue, or releases them if negative. Returns false if memory is short.
+     * Charges queued and chunked responses, or releases them if negative. Returns false if memory is short.
      *
      * @param optional whether the queue is longer than etcd's
      */

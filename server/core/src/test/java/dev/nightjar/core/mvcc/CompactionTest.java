@@ -101,6 +101,53 @@ class CompactionTest {
     }
 
     @Test
+    void iterator_finds_moved_previous_values_again_after_their_compaction() throws IOException {
+        int keys = 1500;
+        try (MvccStore store = MvccStore.open(StoreTestUtil.log(new FaultyFileSystem(), "/store"))) {
+            for (int i = 0; i < keys; i++) {
+                put(store, "key" + i, "old");
+                put(store, "garbage", "x".repeat(200));
+            }
+            WriteTxn txn = store.begin();
+            for (int i = 0; i < keys; i++) {
+                txn.put(bytes("key" + i), ByteBuffer.wrap(bytes("new")), 0);
+            }
+            txn.end();
+            commit(store);
+            long revision = store.publishedRevision();
+            store.compact(revision - 1);
+            commit(store);
+            compactAll(store);
+            merge(store);
+            try (RevisionChanges changes =
+                    Objects.requireNonNull(store.changes().revisions(revision, revision))) {
+                List<byte[]> before = previousValues(changes);
+                compactAndMerge(store);
+
+                assertThat(previousValues(changes)).hasSize(keys).containsExactlyElementsOf(before);
+                assertThat(changes.addressBytes()).isBetween(8L * keys, 16L * keys);
+                changes.dropAddresses();
+                assertThat(changes.addressBytes()).isZero();
+                assertThat(previousValues(changes))
+                        .as("the index has lost them")
+                        .hasSizeLessThan(keys);
+            }
+        }
+    }
+
+    private static List<byte[]> previousValues(RevisionChanges changes) {
+        List<byte[]> values = new ArrayList<>();
+        changes.restart();
+        for (Change change = changes.next(); change != null; change = changes.next()) {
+            byte[] previous = changes.previous(change);
+            if (previous != null) {
+                values.add(previous);
+            }
+        }
+        return values;
+    }
+
+    @Test
     void retained_history_includes_the_batch_that_compacts() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
             WriteTxn txn = store.begin();

@@ -18,6 +18,7 @@ final class ListRevisionChanges implements RevisionChanges {
     private final PreviousValues before;
     private final Runnable onClose;
     private int at;
+    private long addressBytes = 8;
     private boolean closed;
 
     /** Supplies the previous value of a change. */
@@ -41,6 +42,16 @@ final class ListRevisionChanges implements RevisionChanges {
     @Override
     public Retention retention() {
         return Retention.NONE;
+    }
+
+    @Override
+    public long addressBytes() {
+        return addressBytes;
+    }
+
+    @Override
+    public void dropAddresses() {
+        addressBytes = 0;
     }
 
     @Override

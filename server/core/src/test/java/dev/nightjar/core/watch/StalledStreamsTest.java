@@ -43,8 +43,7 @@ class StalledStreamsTest {
         assertThat(longest.lag()).isEqualTo(3);
         assertThat(longest.stream().lagging()).isEqualTo(3);
         assertThat(longest.stream().writable()).isFalse();
-        assertThat(longest.nowNanos() - longest.sinceNanos())
-                .isBetween(VictimGroup.STALL_THRESHOLD_NANOS, seconds(41));
+        assertThat(longest.nowNanos() - longest.sinceNanos()).isBetween(VictimGroup.STALL_THRESHOLD_NANOS, seconds(41));
         script.check("> wait 60000\n");
         assertThat(script.counters().stalled).as("counted once").isEqualTo(1);
     }

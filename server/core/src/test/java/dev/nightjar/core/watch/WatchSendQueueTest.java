@@ -289,6 +289,22 @@ class WatchSendQueueTest {
         assertThat(script.memory.queuedBytes).isZero();
     }
 
+    @ParameterizedTest
+    @CsvSource({"65528, 8", "65529, 0"})
+    void chunked_response_is_charged_if_memory_allows_and_finished_either_way(long usedBytes, long chargedBytes) {
+        WatchScript script = withQueue(0, IN_MEMORY);
+        script.memory.queuedBytes = usedBytes;
+        script.check("> s create a to=c\ns 0 created @1\n> s chunks yes\n> s allow 1\n");
+        script.execute("txn put a %1$s, put b %1$s".formatted("x".repeat(200_000)));
+        script.run();
+        assertThat(script.memory.queuedBytes).isEqualTo(usedBytes + chargedBytes);
+
+        allow(script, "s", 1);
+
+        assertThat(script.counters().events).isEqualTo(2);
+        assertThat(script.memory.queuedBytes).isEqualTo(usedBytes);
+    }
+
     @Test
     void watcher_with_queued_responses_is_reported_as_a_victim() {
         WatchScript script = withQueue(8, IN_MEMORY);

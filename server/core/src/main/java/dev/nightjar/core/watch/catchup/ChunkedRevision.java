@@ -136,6 +136,16 @@ public final class ChunkedRevision {
         return open == null ? Retention.NONE : open.retention();
     }
 
+    /** See {@link RevisionChanges#addressBytes}. Must not run concurrently with {@link #read}. */
+    public long addressBytes() {
+        return reader == null ? 0 : reader.addressBytes();
+    }
+
+    /** See {@link RevisionChanges#dropAddresses}. Must not run concurrently with {@link #read}. */
+    public void dropAddresses() {
+        Objects.requireNonNull(reader).dropAddresses();
+    }
+
     /** Releases the snapshot. Must not run concurrently with {@link #read}. */
     public void close() {
         if (reader != null) {
@@ -198,7 +208,7 @@ public final class ChunkedRevision {
                 phase = Phase.COMPLETE;
                 finishChunk();
                 if (!options.fragment() && producedBytes != measuredBytes) {
-                    // Compaction removed a previous value between the two reads, so the announced length is wrong.
+                    // Compaction removed a previous value whose address was dropped, so the announced length is wrong.
                     throw new IllegalStateException("revision " + lastRevision + " is being compacted");
                 }
                 return;

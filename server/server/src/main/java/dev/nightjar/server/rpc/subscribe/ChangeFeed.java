@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * The watcher of a subscription, on a watch stream of its own. It starts paused: while the snapshot is sent, the engine
  * treats it as a slow watcher and only remembers its position. Confined to the call's event loop.
  */
-final class ChangeFeed implements WatchSink {
+final class ChangeFeed implements WatchSink, WatcherMemory {
     private static final long WATCH_ID = 1;
 
     private final RawCall call;
@@ -63,7 +63,7 @@ final class ChangeFeed implements WatchSink {
         this.store = store;
         assembler = new ChangeAssembler(call, responses, options.format());
         shard = shards.get(call.eventLoop());
-        stream = shard.openStream(this, WatcherMemory.UNMETERED);
+        stream = shard.openStream(this, this);
     }
 
     /** Creates the watcher for the changes after a revision. The subscription restarts if they have been compacted. */
@@ -130,6 +130,11 @@ final class ChangeFeed implements WatchSink {
         closed = true;
         stream.close();
         assembler.discard();
+    }
+
+    @Override
+    public boolean tryAddQueued(long bytes, boolean optional) {
+        return call.memory().tryAddCache(bytes, optional);
     }
 
     @Override
