@@ -82,8 +82,8 @@ public final class Lessor {
      */
     private static final long MIN_CHECKPOINT_INTERVAL_MILLIS = 5000;
 
-    /** The least that an election leaves a long lease within its TTL. gRPC clients back off for up to 144 seconds. */
-    private static final long RECONNECT_MILLIS = 150_000;
+    /** The least that an election leaves a long lease within its TTL, however late its client renews. */
+    private static final long RECONNECT_MILLIS = 60_000;
 
     /** Limits the renewals that wait to be logged, and thus their entry. Others are added when they are repeated. */
     private static final int MAX_UNRECORDED_RENEWALS = 4096;

@@ -102,7 +102,7 @@ class LeaseTimeTest {
         pass(HOUR - 1);
         grant(2, 10); // logs the current time
         restart();
-        assertThat(timeToLive(1)).isEqualTo(150);
+        assertThat(timeToLive(1)).isEqualTo(60);
     }
 
     @ParameterizedTest
