@@ -60,6 +60,11 @@ public interface Consensus extends AutoCloseable {
         return List.of();
     }
 
+    /** Tests the disk with a write, and completes with whether this member could persist a vote within the timeout. */
+    default CompletableFuture<Boolean> probeDisk(Duration timeout) {
+        return CompletableFuture.completedFuture(true);
+    }
+
     /**
      * Sets whether this member may be the leader. An ineligible member rejects proposals and starts no elections, but
      * still votes and follows. An ineligible leader has half an election timeout for {@link #transferLeadership} and

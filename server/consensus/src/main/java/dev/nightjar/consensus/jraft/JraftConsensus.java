@@ -14,6 +14,7 @@ import com.alipay.sofa.jraft.entity.Task;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.error.RaftException;
 import com.alipay.sofa.jraft.rpc.RpcRequests;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.TaskRunner;
 import dev.nightjar.common.ThreadTracker;
@@ -98,6 +99,10 @@ public final class JraftConsensus implements Consensus {
      * the node down.
      */
     private final ReadWriteLock closeLock = new ReentrantReadWriteLock();
+
+    /** Shared by concurrent callers, so that a stalled disk blocks only one thread. */
+    @GuardedBy("this")
+    private CompletableFuture<Boolean> diskProbe = CompletableFuture.completedFuture(true);
 
     private volatile boolean closed;
     private boolean initialized;
@@ -465,6 +470,14 @@ public final class JraftConsensus implements Consensus {
     @Override
     public List<Activity> activities() {
         return activities;
+    }
+
+    @Override
+    public synchronized CompletableFuture<Boolean> probeDisk(Duration timeout) {
+        if (diskProbe.isDone()) {
+            diskProbe = CompletableFuture.supplyAsync(() -> !isStopped() && vote.rewrite(), executor);
+        }
+        return executor.orTimeout(diskProbe.copy(), timeout).exceptionally(_ -> false);
     }
 
     @Override

@@ -27,6 +27,9 @@ import org.slf4j.LoggerFactory;
  * healthier voters form a majority, it <em>withdraws</em>: it transfers leadership and stays ineligible until either
  * condition ends. Without such a majority no other leader could do better, so nothing changes.
  *
+ * <p>A stalled leader still renews leases, which would end if it withdrew and nobody could be elected. An idle voter does
+ * not notice that its own disk is stalled too, so the leader first asks the voters to probe their disks.
+ *
  * <p>{@link #tick} runs on a dedicated thread and never touches the disk or JRaft's locks. The getters are thread-safe.
  */
 public final class Watchdog {
@@ -51,6 +54,7 @@ public final class Watchdog {
     private final Map<MemberId, Health> peerHealth = new HashMap<>();
     private long fullTicks;
     private boolean withdrawn;
+    private boolean probing;
     private volatile boolean slow;
     private volatile boolean leftBehind;
     private volatile @Nullable StorageFault fault;
@@ -95,9 +99,13 @@ public final class Watchdog {
         this.electionTimeout = electionTimeout;
         this.interval = Duration.ofMillis(Math.max(MIN_TICK_MILLIS, 2 * electionTimeout.toMillis() / TICKS_TO_STALL));
         this.stalls = new StallDetector(consensus.activities(), interval, TICKS_TO_STALL, StallDetector::cpuNanos);
-        queries.serve(
-                PeerQueries.Topic.HEALTH,
-                (_, _) -> CompletableFuture.completedFuture(new Health(slow, diskFull.getAsBoolean()).encode()));
+        queries.serve(PeerQueries.Topic.HEALTH, (_, request) -> health(request.hasRemaining()));
+    }
+
+    private CompletableFuture<ByteBuffer> health(boolean probe) {
+        CompletableFuture<Boolean> writable =
+                probe && !slow ? consensus.probeDisk(electionTimeout) : CompletableFuture.completedFuture(!slow);
+        return writable.thenApply(fast -> new Health(!fast, diskFull.getAsBoolean()).encode());
     }
 
     /** Returns the delay between calls of {@link #tick}. */
@@ -133,6 +141,12 @@ public final class Watchdog {
         List<MemberId> voters = slow || full ? consensus.membership().members().voters() : List.of();
         List<MemberId> peers =
                 voters.stream().filter(voter -> !voter.equals(self)).toList();
+        boolean wasProbing = probing;
+        probing = stalled != null && !full && !withdrawn && consensus.status().isLeader();
+        if (probing && !wasProbing) {
+            peerRequests.clear();
+            peerHealth.clear();
+        }
         poll(peers);
         int quorum = voters.size() / 2 + 1;
 
@@ -160,6 +174,7 @@ public final class Watchdog {
     private void poll(List<MemberId> peers) {
         peerRequests.keySet().retainAll(peers);
         peerHealth.keySet().retainAll(peers);
+        Duration timeout = probing ? electionTimeout.plus(electionTimeout) : electionTimeout;
         for (MemberId peer : peers) {
             CompletableFuture<Health> request = peerRequests.get(peer);
             if (request != null && request.isDone()) {
@@ -169,7 +184,7 @@ public final class Watchdog {
             if (request == null) {
                 peerRequests.put(
                         peer,
-                        queries.send(peer, PeerQueries.Topic.HEALTH, ByteBuffer.allocate(0), electionTimeout)
+                        queries.send(peer, PeerQueries.Topic.HEALTH, ByteBuffer.allocate(probing ? 1 : 0), timeout)
                                 .handle((response, _) -> Health.decode(response)));
             }
         }

@@ -42,7 +42,7 @@ public final class PeerQueries {
         VOTER_CHANGE(7),
         /** Whether the member has applied everything that was committed before the query. */
         READ_BARRIER(8),
-        /** Whether the disk is slow or full. */
+        /** Whether the disk is slow or full. A request that is not empty asks for a test write. */
         HEALTH(9),
         /** Whether the member could accept a write of a given size without raising {@code NOSPACE}. */
         HEADROOM(10),

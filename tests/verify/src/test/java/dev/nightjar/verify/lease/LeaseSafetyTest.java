@@ -17,6 +17,7 @@ import dev.nightjar.server.FaultHooks;
 import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.KeepAliveCall;
 import java.net.URI;
 import java.time.Duration;
@@ -93,6 +94,23 @@ final class LeaseSafetyTest {
             atLeader.assertHeldFor(Duration.ZERO);
             atLeader.assertRenewalsAreAcknowledged();
             lock.assertExpiresAfterItsTtl();
+        }
+    }
+
+    /** The followers have nothing to write, so only a probe shows that they could not take over. */
+    @Test
+    void leader_keeps_its_role_if_the_other_disks_freeze_after_its_own() {
+        long lease = clients.get(leader).grant(60);
+        cluster.member(leader).disk().freeze();
+        var _ = clients.get(follower).put("key", "");
+        var _ = clients.get(otherFollower).revision();
+        cluster.members().forEach(member -> member.disk().freeze());
+        long endNanos = System.nanoTime() + Duration.ofSeconds(5).toNanos();
+        try (KeepAliveCall renewals = KeepAliveCall.open(clients.get(follower))) {
+            Await.until("a renewal after the leader would have withdrawn", Duration.ofMinutes(1), () -> {
+                assertThat(renewals.renew(lease)).isEqualTo(60);
+                return System.nanoTime() - endNanos > 0;
+            });
         }
     }
 

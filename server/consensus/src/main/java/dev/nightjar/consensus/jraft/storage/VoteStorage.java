@@ -159,6 +159,20 @@ public final class VoteStorage implements RaftMetaStorage {
         return leaderTerm <= durableTerm || persist(leaderTerm, PeerId.emptyPeer());
     }
 
+    /** Writes the vote again unchanged, and returns whether that succeeded. Blocks as long as a new vote would. */
+    public synchronized boolean rewrite() {
+        try {
+            byte[] content = file.read();
+            if (content != null) {
+                file.overwrite(content);
+            }
+            return true;
+        } catch (IOException e) {
+            LOG.warn("failed to rewrite the vote", e);
+            return false;
+        }
+    }
+
     /** Returns how long the last write took. */
     public long lastWriteNanos() {
         return lastWriteNanos;
