@@ -113,6 +113,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
         this.registration = authorization.limitRetention(
                 stream::retention,
                 () -> finish(Status.UNAVAILABLE.withDescription("etcdserver: a long response was read too slowly")));
+        registration.markNotResumable(); // the revision may have been compacted since the response began
     }
 
     // Receive path (etcd's recvLoop)

@@ -41,13 +41,13 @@ final class RetentionLimiterTest {
     void response_that_cannot_be_resumed_may_retain_more_deleted_files_but_not_more_history() {
         register("response", 0, 500).markNotResumable();
         register("pinning", 101, 0).markNotResumable();
-        register("watch", 0, 500);
+        register("subscription", 0, 500);
         limiter.enforce(LIMIT, MAX_RESPONSE_BYTES, 500);
-        assertThat(evicted).containsExactly("watch", "pinning");
+        assertThat(evicted).containsExactly("subscription", "pinning");
 
         register("small", 0, 1).markNotResumable();
         limiter.enforce(LIMIT, MAX_RESPONSE_BYTES, 501);
-        assertThat(evicted).containsExactly("watch", "pinning", "response");
+        assertThat(evicted).containsExactly("subscription", "pinning", "response");
     }
 
     @Test

@@ -12,8 +12,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.etcdserverpb.WatchRequest;
+import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.v1.Event;
 import dev.nightjar.api.v1.SubscribeResponse;
+import dev.nightjar.core.mvcc.Retention;
+import dev.nightjar.server.node.maintenance.RetentionLimiter;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
 import dev.nightjar.wire.inprocess.InProcessResponses;
 import dev.nightjar.wire.memory.CallAccount;
@@ -22,6 +25,7 @@ import io.grpc.Status;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -155,29 +159,59 @@ final class SlowSubscriberTest {
     }
 
     @Test
-    void a_watcher_that_holds_deleted_files_is_told_to_reconnect() throws Exception {
+    void a_watch_response_outlasts_the_defragmentation_of_most_of_the_quota() throws Exception {
         try (TestMember member = new TestMember(directory, PATIENT, 32 << 20)) {
-            member.fill("a", 200, 100_000);
-            WatchRequest.Builder request = WatchRequest.newBuilder();
-            request.getCreateRequestBuilder()
-                    .setKey(TestMember.bytes("a"))
-                    .setRangeEnd(TestMember.prefixEnd("a"))
-                    .setPrevKv(true)
-                    .setFragment(true)
-                    .setStartRevision(member.deletePrefix("a"));
-            InProcessResponses watch = member.start(WatchGrpc.getWatchMethod(), request);
-            assertThat(watch.take(TestSubscription.TIMEOUT_NANOS)).as("created").isNotNull();
-            assertThat(watch.take(TestSubscription.TIMEOUT_NANOS))
-                    .as("the first fragment")
-                    .isNotNull();
+            InProcessResponses watch = holdDeletedFiles(member);
+            CompletableFuture<Boolean> limitEnforced = new CompletableFuture<>();
+            var _ = member.node.retentionLimiter.register(
+                    Runnable::run,
+                    () -> new RetentionLimiter.Client("test", "", "a resumable reader of the same files"),
+                    () -> new Retention(0, member.node.store.deletedBytes()),
+                    () -> limitEnforced.complete(true));
+            Polling.await().until(() -> limitEnforced.isDone() || member.node.store.deletedBytes() == 0);
 
-            member.compact(member.put("b", "1"), true);
-            member.defragment();
-
+            WatchResponse fragment;
+            do {
+                byte[] message = watch.take(TestSubscription.TIMEOUT_NANOS);
+                assertThat(message).as("status %s", watch.status()).isNotNull();
+                fragment = WatchResponse.parseFrom(message);
+                assertThat(fragment.getEventsList()).isNotEmpty().allMatch(event -> event.hasPrevKv());
+            } while (fragment.getFragment());
             Polling.await().until(() -> member.node.store.deletedBytes() == 0);
+        }
+    }
+
+    @Test
+    void watchers_that_hold_more_deleted_files_than_a_full_store_are_told_to_reconnect() throws Exception {
+        try (TestMember member = new TestMember(directory, PATIENT, 32 << 20)) {
+            List<InProcessResponses> watches = List.of(holdDeletedFiles(member), holdDeletedFiles(member));
+
+            Polling.await().until(() -> member.node.store.deletedBytes() < 32 << 20);
+            InProcessResponses watch = watches.getFirst();
             Polling.await().until(() -> watch.poll() == null && watch.status() != null);
             assertThat(String.valueOf(watch.status())).contains("UNAVAILABLE", "read too slowly");
         }
+    }
+
+    /** Returns a watch in the middle of a response, whose 24 MB of previous values are stored only in deleted files. */
+    private static InProcessResponses holdDeletedFiles(TestMember member) throws Exception {
+        member.fill("a", 240, 100_000);
+        WatchRequest.Builder request = WatchRequest.newBuilder();
+        request.getCreateRequestBuilder()
+                .setKey(TestMember.bytes("a"))
+                .setRangeEnd(TestMember.prefixEnd("a"))
+                .setPrevKv(true)
+                .setFragment(true)
+                .setStartRevision(member.deletePrefix("a"));
+        InProcessResponses watch = member.start(WatchGrpc.getWatchMethod(), request);
+        assertThat(watch.take(TestSubscription.TIMEOUT_NANOS)).as("created").isNotNull();
+        assertThat(watch.take(TestSubscription.TIMEOUT_NANOS))
+                .as("the first fragment")
+                .isNotNull();
+
+        member.compact(member.put("b", "1"), true);
+        member.defragment();
+        return watch;
     }
 
     @Test
