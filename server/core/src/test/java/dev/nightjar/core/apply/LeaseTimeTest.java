@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Use {@code -Dnightjar.seeds=10000} for more simulations, which start at {@code nightjar.seed}. */
+/** Use {@code -Dnightjar.seeds=1000} for more simulations, which start at {@code nightjar.seed}. */
 class LeaseTimeTest {
     private static final int DEFAULT_SEEDS = 60;
     private static final long HOUR = 3600;
