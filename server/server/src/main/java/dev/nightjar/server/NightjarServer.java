@@ -13,6 +13,7 @@ import dev.nightjar.server.audit.AuditLog;
 import dev.nightjar.server.backup.BackupCoordinator;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
+import dev.nightjar.server.http.NodeHealth;
 import dev.nightjar.server.listener.ClientListener;
 import dev.nightjar.server.listener.ListenUrls;
 import dev.nightjar.server.listener.PeerListener;
@@ -57,6 +58,7 @@ public final class NightjarServer implements AutoCloseable {
     private final PeerListener peerListener;
     private final ClientListener clientListener;
     private final WireServer metricsListener;
+    private final NodeHealth health;
     private final @Nullable Tracing tracing;
     private final @Nullable AuditLog auditLog;
     private final @Nullable BackupCoordinator backup;
@@ -74,6 +76,9 @@ public final class NightjarServer implements AutoCloseable {
             @Nullable AuditLog auditLog,
             @Nullable BackupCoordinator backup) {}
 
+    /** The metrics ports and their health checks, which outlast the client ports. */
+    record Monitoring(WireServer listener, NodeHealth health) {}
+
     NightjarServer(
             ServerConfig config,
             EventLoops loops,
@@ -81,7 +86,7 @@ public final class NightjarServer implements AutoCloseable {
             PeerConnections peerConnections,
             PeerListener peerListener,
             ClientListener clientListener,
-            WireServer metricsListener,
+            Monitoring monitoring,
             Exporters exporters) {
         this.config = config;
         this.loops = loops;
@@ -89,7 +94,8 @@ public final class NightjarServer implements AutoCloseable {
         this.peerConnections = peerConnections;
         this.peerListener = peerListener;
         this.clientListener = clientListener;
-        this.metricsListener = metricsListener;
+        this.metricsListener = monitoring.listener();
+        this.health = monitoring.health();
         this.tracing = exporters.tracing();
         this.auditLog = exporters.auditLog();
         this.backup = exporters.backup();
@@ -239,6 +245,7 @@ public final class NightjarServer implements AutoCloseable {
     private void stop(Runnable stopClients, Runnable handOver) {
         Runnable[] steps = {
             () -> closed = true,
+            health::onClientPortsClosing,
             node.leaseClock::stop,
             node::failCompactionWaiters,
             stopClients,

@@ -185,8 +185,10 @@ final class ServerStartup {
                 loops.all().getFirst(),
                 new ClientServices.Hooks((method, handler) -> decorate(method, handler, tracing), auditLog),
                 environment.rootToken());
-        var http = new ClientListener.HttpEndpoints(clientHandler(node, monitoring, services.gateway()), health);
+        HttpHandler http = clientHandler(node, monitoring, services.gateway());
+        health.onClientPortsOpening();
         ClientListener clients = ClientListener.open(config, loops, node.pool, services, http);
+        health.onClientPortsOpen();
         node.leaseClock.start();
         maybeDefragment(node);
         NightjarServer server = new NightjarServer(
@@ -196,7 +198,7 @@ final class ServerStartup {
                 connections,
                 peers,
                 clients,
-                metricsListener,
+                new NightjarServer.Monitoring(metricsListener, health),
                 new NightjarServer.Exporters(tracing, auditLog, backup));
         rollback.clear();
         rollback.push(server::abort);

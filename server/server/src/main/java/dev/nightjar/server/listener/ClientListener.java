@@ -9,7 +9,6 @@ import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
-import dev.nightjar.server.http.NodeHealth;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.WireLimits;
@@ -47,18 +46,12 @@ public final class ClientListener {
     private final WireServer http;
     private final InProcessChannel inProcess;
     private final InFlightCalls calls;
-    private final NodeHealth health;
 
-    /** The HTTP routes of the client ports, and the health checks, which depend on whether those are open. */
-    public record HttpEndpoints(HttpHandler handler, NodeHealth health) {}
-
-    private ClientListener(
-            WireServer grpc, WireServer http, InProcessChannel inProcess, InFlightCalls calls, NodeHealth health) {
+    private ClientListener(WireServer grpc, WireServer http, InProcessChannel inProcess, InFlightCalls calls) {
         this.grpc = grpc;
         this.http = http;
         this.inProcess = inProcess;
         this.calls = calls;
-        this.health = health;
     }
 
     /** Loads the native TLS library in the background if a listener will need it. */
@@ -74,22 +67,18 @@ public final class ClientListener {
 
     /** Binds the client URLs. On failure no socket is left open. */
     public static ClientListener open(
-            ServerConfig config, EventLoops loops, ResourcePool pool, ClientServices services, HttpEndpoints endpoints)
+            ServerConfig config, EventLoops loops, ResourcePool pool, ClientServices services, HttpHandler handler)
             throws ListenException, ConfigException {
-        HttpHandler handler = endpoints.handler();
-        NodeHealth health = endpoints.health();
         List<ServerUrl> httpUrls = config.http().listenUrls();
         WireServer.Builder grpc = builder(config, loops, pool, config.client().listenUrls())
                 .http(httpUrls.isEmpty() ? handler : GRPC_ONLY);
         // Where gRPC shares a TLS port with HTTP, etcd serves it through Go's HTTP server, which has no ping policy.
         grpc.tlsPingPolicy(!httpUrls.isEmpty());
         services.register(grpc);
-        health.onClientPortsOpening();
         WireServer http = builder(config, loops, pool, httpUrls).http(handler).start();
         try {
             InProcessChannel inProcess = services.newInProcessChannel(loops, pool);
-            var listener = new ClientListener(grpc.start(), http, inProcess, services.calls(), health);
-            health.onClientPortsOpen();
+            var listener = new ClientListener(grpc.start(), http, inProcess, services.calls());
             services.onListening();
             return listener;
         } catch (ListenException e) {
@@ -176,7 +165,6 @@ public final class ClientListener {
     }
 
     private CompletableFuture<Void> shutdown(Duration grace) {
-        health.onClientPortsClosing();
         return CompletableFuture.allOf(grpc.shutdown(grace), http.shutdown(grace));
     }
 }
