@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.api.v1.SubscribeRequest;
 import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.StartupException;
@@ -114,15 +115,22 @@ final class Simulation implements AutoCloseable {
             subscriber.connect(address(replica));
             subscriber.readUntil(Phase.SNAPSHOT);
             writer.deleteBulk();
-            CompactionRequest request = CompactionRequest.newBuilder()
-                    .setRevision(model.revision())
-                    .setPhysical(true)
-                    .build();
+            CompactionRequest request =
+                    CompactionRequest.newBuilder().setRevision(model.revision()).build();
+            long pinnedBytes = bytesInUse();
             var _ = client(replica).kv().compact(request);
+            Await.until("the compaction", Duration.ofMinutes(1), () -> bytesInUse() < pinnedBytes / 2);
             model.compact(model.revision());
             catchUp(subscriber);
         }
         return situations;
+    }
+
+    private long bytesInUse() {
+        return client(replica)
+                .maintenance()
+                .status(StatusRequest.getDefaultInstance())
+                .getDbSizeInUse();
     }
 
     @FunctionalInterface
