@@ -7,6 +7,7 @@ package dev.nightjar.consensus;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.consensus.jraft.MemberDisks;
 import dev.nightjar.consensus.jraft.RaftFiles;
@@ -18,6 +19,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -159,6 +161,35 @@ class ClusterTest {
             }
             cluster.network.heal();
             commands.addAll(writeMany(cluster, leader, "heard again", 20));
+            cluster.awaitAgreement(commands.size());
+            assertThat(cluster.machine(muted).commands()).isEqualTo(commands);
+        }
+    }
+
+    @Test
+    void follower_that_has_applied_more_than_the_leaders_snapshot_recovers_after_lost_responses() throws Exception {
+        try (TestCluster cluster = TestCluster.withoutElectionTimeout(directory, 3)) {
+            MemberId leader = cluster.awaitLeader();
+            MemberId muted = others(cluster, leader).getFirst();
+            List<String> commands = writeMany(cluster, leader, "heard", 20);
+            cluster.awaitAgreement(20);
+            cluster.network.detectLossAfter(Duration.ofSeconds(2));
+            cluster.network.cut(muted, leader);
+            for (int i = 1; i <= 4; i++) {
+                commands.addAll(writeMany(cluster, leader, i + " unheard ", 5));
+                if (i <= 2) {
+                    snapshotAfter(cluster, leader, commands.size());
+                }
+            }
+            CountDownLatch offered = new CountDownLatch(1);
+            cluster.network.heal((_, request) -> {
+                if (request instanceof InstallSnapshotRequest) {
+                    offered.countDown();
+                }
+                return true;
+            });
+            offered.await();
+            commands.addAll(writeMany(cluster, leader, "heard again", 5));
             cluster.awaitAgreement(commands.size());
             assertThat(cluster.machine(muted).commands()).isEqualTo(commands);
         }

@@ -49,7 +49,7 @@ import org.jspecify.annotations.Nullable;
  *       {@link #startElectionTimer}.
  *   <li>A follower rejects entries that precede its own snapshot. This happens after its responses were lost for a
  *       while. A snapshot covers only committed entries, which are identical on all members, so they are accepted here.
- *       JRaft still checks the sender's term.
+ *       JRaft still checks the sender's term. The same goes for a snapshot that precedes the applied entries.
  *   <li>A leader steps back through a follower's conflicting entries with one round trip for each. See {@link
  *       #withConflictHint}.
  * </ul>
@@ -339,6 +339,12 @@ final class JraftNode extends NodeImpl {
     @Override
     public @Nullable Message handleInstallSnapshot(InstallSnapshotRequest request, RpcRequestClosure done) {
         persistTerm(request.getTerm());
-        return super.handleInstallSnapshot(request, done);
+        FSMCaller caller = fsmCaller();
+        InstallSnapshotRequest.Builder offered = request.toBuilder();
+        if (caller != null && request.getMeta().getLastIncludedIndex() < caller.getLastAppliedIndex()) {
+            // JRaft checks the term, and acknowledges a snapshot that is not newer than its own without a download.
+            offered.getMetaBuilder().setLastIncludedIndex(0);
+        }
+        return super.handleInstallSnapshot(offered.build(), done);
     }
 }
