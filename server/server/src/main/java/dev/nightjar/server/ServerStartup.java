@@ -203,16 +203,20 @@ final class ServerStartup {
         rollback.clear();
         rollback.push(server::abort);
 
-        // An advertised port 0 can be resolved only now that the client port is bound.
+        publishBoundPorts(node, server);
+        if (backup != null) {
+            backup.start();
+        }
+        return server;
+    }
+
+    /** An advertised port 0 can be resolved only once the client port is bound. */
+    private void publishBoundPorts(Node node, NightjarServer server) throws StartupException {
         List<ServerUrl> advertised =
                 ListenUrls.resolveAdvertised(config.client().advertiseUrls(), server.clientUrls());
         if (!advertised.equals(config.client().advertiseUrls())) {
             publish(node, advertised);
         }
-        if (backup != null) {
-            backup.start();
-        }
-        return server;
     }
 
     private void bindMetrics(Node node) {
