@@ -120,7 +120,7 @@ final class ChannelService implements RawHandler {
             throws RejectedException {
         try {
             checkNotRemoved(peer);
-            return handshake.verify(peer, hello, false);
+            return handshake.verify(peer, channel, hello, false);
         } catch (PeerException | RejectedException e) {
             // The hello lets the peer decide which of the two members is stale.
             call.send(PeerProtocol.handshakeResponse(

@@ -25,7 +25,8 @@ public interface Handshake {
      * @return completes when the connection may be used
      * @throws PeerException if the connection must not be used
      */
-    CompletableFuture<Void> verify(MemberId peer, ByteBuffer hello, boolean confirmed) throws PeerException;
+    CompletableFuture<Void> verify(MemberId peer, PeerChannel channel, ByteBuffer hello, boolean confirmed)
+            throws PeerException;
 
     /**
      * Called when a peer has rejected or aborted a stream that this member opened.

@@ -530,8 +530,9 @@ final class PeerLink implements PeerStream.Listener {
                 return;
             }
             try {
-                Supervisor.observe(
-                        dialer.handshake().verify(target, hello, true).thenRunAsync(this::activate, eventLoop));
+                Supervisor.observe(dialer.handshake()
+                        .verify(target, channel, hello, true)
+                        .thenRunAsync(this::activate, eventLoop));
             } catch (PeerException e) {
                 disconnect(String.valueOf(e.getMessage()));
             }

@@ -143,7 +143,8 @@ public final class TestPeers implements AddressBook, AutoCloseable {
             }
 
             @Override
-            public CompletableFuture<Void> verify(MemberId peer, ByteBuffer hello, boolean confirmed) {
+            public CompletableFuture<Void> verify(
+                    MemberId peer, PeerChannel channel, ByteBuffer hello, boolean confirmed) {
                 return CompletableFuture.completedFuture(null);
             }
         };

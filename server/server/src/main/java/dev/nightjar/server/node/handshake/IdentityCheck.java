@@ -17,7 +17,10 @@ import dev.nightjar.server.peer.PeerChannel;
 import dev.nightjar.server.peer.PeerException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -35,7 +38,7 @@ import org.slf4j.LoggerFactory;
  * behind by a recovery. Thread-safe.
  *
  * <p>IDs derive from flags, so they do not identify a history. Both ends of every connection therefore exchange a hello
- * before any request, and durably record a new peer before they use the connection. This needs neither a leader nor a
+ * before any request, and durably record a new peer before Raft uses the connection. This needs neither a leader nor a
  * current log. Any {@link Conflict} rejects the connection, which is all that safety needs. This member also stops if
  * the fault is evidently its own:
  *
@@ -48,6 +51,9 @@ import org.slf4j.LoggerFactory;
  *   <li>It has no peer on its side, and two voters that have a leader know it from another data directory. This is a
  *       wiped member whose flags name none of the current members. One voter suffices while its store is unused.
  * </ul>
+ *
+ * <p>A member whose disk is stalled must still take heartbeats and relay lease renewals. A connection therefore waits only
+ * for the record of its own peer's data directory. Queries carry neither votes nor entries, and do not wait at all.
  *
  * <p>The local membership may be stale. A member without a leader therefore takes Raft messages, and nothing else, from
  * an unknown peer that knows a data directory of this history.
@@ -111,9 +117,9 @@ public final class IdentityCheck implements Handshake {
     @GuardedBy("this")
     private final Set<Long> rejected = new HashSet<>();
 
-    /** Completes when every recorded incarnation is on disk. */
+    /** By member ID, the write of a newly recorded incarnation. Completed ones are dropped. */
     @GuardedBy("this")
-    private CompletableFuture<Void> saved = CompletableFuture.completedFuture(null);
+    private final Map<Long, CompletableFuture<Void>> pendingSaves = new HashMap<>();
 
     @GuardedBy("this")
     private boolean lost;
@@ -162,8 +168,8 @@ public final class IdentityCheck implements Handshake {
     }
 
     @Override
-    public synchronized CompletableFuture<Void> verify(MemberId peer, ByteBuffer hello, boolean confirmed)
-            throws PeerException {
+    public synchronized CompletableFuture<Void> verify(
+            MemberId peer, PeerChannel channel, ByteBuffer hello, boolean confirmed) throws PeerException {
         if (lost) {
             throw rejection("member " + self + " has lost its data");
         }
@@ -178,7 +184,9 @@ public final class IdentityCheck implements Handshake {
         }
         rejected.remove(peer.value());
         record(peer, local, remote, confirmed);
-        return saved;
+        pendingSaves.values().removeIf(CompletableFuture::isDone);
+        CompletableFuture<Void> save = pendingSaves.get(peer.value());
+        return save == null || channel == PeerChannel.QUERIES ? CompletableFuture.completedFuture(null) : save;
     }
 
     @Override
@@ -381,7 +389,7 @@ public final class IdentityCheck implements Handshake {
      */
     @GuardedBy("this")
     private void record(MemberId peer, Hello local, Hello remote, boolean confirmed) {
-        boolean newIncarnation = false;
+        List<Long> newMembers = new ArrayList<>();
         boolean newRun = false;
         for (Map.Entry<Long, Run> entry : remote.runs().entrySet()) {
             long member = entry.getKey();
@@ -392,15 +400,16 @@ public final class IdentityCheck implements Handshake {
             }
             long known = local.runOf(member).incarnation();
             if (known == 0 || (known != run.incarnation() && !local.joined())) {
-                newIncarnation |= !registry.removed().containsKey(member) && identities.put(member, run);
+                if (!registry.removed().containsKey(member) && identities.put(member, run)) {
+                    newMembers.add(member);
+                }
             } else if (direct && confirmed) {
                 newRun = identities.put(member, run);
             }
         }
-        if (newIncarnation) {
-            saved = identities.saveAsync();
-        } else if (newRun) {
-            var _ = identities.saveAsync(); // not awaited: a hung disk must not keep a member from reconnecting
+        if (newRun || !newMembers.isEmpty()) {
+            CompletableFuture<Void> save = identities.saveAsync();
+            newMembers.forEach(member -> pendingSaves.put(member, save));
         }
     }
 

@@ -4,11 +4,13 @@
  */
 package dev.nightjar.server.node.handshake;
 
+import static dev.nightjar.server.peer.PeerChannel.CONTROL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.common.fs.ForwardingFileSystem;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.StateMachine.Applied;
 import dev.nightjar.core.cluster.MemberRegistry;
@@ -21,6 +23,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -48,6 +51,13 @@ final class IdentityCheckTest {
     private final List<PeerIdentities> opened = new ArrayList<>();
     private final Map<MemberId, MemberId> leaders = new HashMap<>();
     private final Map<MemberId, Integer> initialDigests = new HashMap<>();
+    private volatile CompletableFuture<Boolean> thawed = CompletableFuture.completedFuture(true);
+    private final FileSystem files = new ForwardingFileSystem(FileSystem.real()) {
+        @Override
+        protected void beforeChange(Path path) {
+            thawed.join();
+        }
+    };
     private MvccStore store;
     private MemberRegistry registry;
 
@@ -75,14 +85,15 @@ final class IdentityCheckTest {
 
     @AfterEach
     void close() throws IOException {
+        thawed.complete(true);
         opened.forEach(PeerIdentities::close);
         store.close();
     }
 
     /** Starts a member on the data directory with the given name. */
     private Peer start(MemberId id, String name, boolean upgraded) throws IOException {
-        PeerIdentities identities = PeerIdentities.open(
-                FileSystem.real(), Files.createDirectories(directory.resolve(name)), name.hashCode(), upgraded);
+        PeerIdentities identities =
+                PeerIdentities.open(files, Files.createDirectories(directory.resolve(name)), name.hashCode(), upgraded);
         opened.add(identities);
         CompletableFuture<Throwable> stopped = new CompletableFuture<>();
         return new Peer(
@@ -110,16 +121,18 @@ final class IdentityCheckTest {
     }
 
     private static void dial(Peer from, Peer to) throws PeerException {
-        to.check.verify(from.id, from.check.hello(), false).join();
-        from.check.verify(to.id, to.check.hello(), true).join();
+        to.check.verify(from.id, CONTROL, from.check.hello(), false).join();
+        from.check.verify(to.id, CONTROL, to.check.hello(), true).join();
     }
 
     private static void assertBothReject(Peer one, Peer other) {
-        assertThatThrownBy(() ->
-                        one.check.verify(other.id, other.check.hello(), false).join())
+        assertThatThrownBy(() -> one.check
+                        .verify(other.id, CONTROL, other.check.hello(), false)
+                        .join())
                 .isInstanceOf(PeerException.class);
-        assertThatThrownBy(() ->
-                        other.check.verify(one.id, one.check.hello(), true).join())
+        assertThatThrownBy(() -> other.check
+                        .verify(one.id, CONTROL, one.check.hello(), true)
+                        .join())
                 .isInstanceOf(PeerException.class);
     }
 
@@ -139,6 +152,38 @@ final class IdentityCheckTest {
 
         assertStops(wiped, "has already been bootstrapped");
         dial(start(B, "b"), start(C, "c"));
+    }
+
+    @Test
+    void frozen_disk_delays_every_connection_of_a_new_peer_except_for_queries() throws Exception {
+        Peer frozen = start(A, "a");
+        Peer added = start(B, "b");
+        thawed = new CompletableFuture<>();
+
+        assertThat(frozen.check.verify(B, PeerChannel.QUERIES, added.check.hello(), true))
+                .isCompleted();
+        List<CompletableFuture<Void>> others = new ArrayList<>();
+        for (PeerChannel channel : EnumSet.complementOf(EnumSet.of(PeerChannel.QUERIES))) {
+            others.add(frozen.check.verify(B, channel, added.check.hello(), true));
+        }
+
+        assertThat(others).noneMatch(CompletableFuture::isDone);
+        thawed.complete(true);
+        others.forEach(CompletableFuture::join);
+    }
+
+    @Test
+    void frozen_disk_does_not_delay_a_recorded_peer_that_reports_a_new_member() throws Exception {
+        Peer frozen = start(A, "a");
+        Peer known = start(B, "b").joined();
+        Peer added = start(C, "c");
+        dial(known, frozen);
+        dial(known, added);
+        thawed = new CompletableFuture<>();
+
+        assertThat(frozen.check.verify(B, CONTROL, known.check.hello(), true)).isCompleted();
+        assertThat(frozen.check.verify(C, CONTROL, added.check.hello(), true)).isNotDone();
+        assertThat(frozen.check.verify(B, CONTROL, known.check.hello(), false)).isCompleted();
     }
 
     @Test
@@ -315,7 +360,7 @@ final class IdentityCheckTest {
         Peer added = start(D, "d").joined();
         dial(a, b);
         assertThatThrownBy(() -> dial(added, a)).hasMessageContaining("does not know");
-        added.check.verify(B, b.check.hello(), false).join();
+        added.check.verify(B, CONTROL, b.check.hello(), false).join();
         leaders.put(A, B);
         assertThatThrownBy(() -> dial(added, a)).hasMessageContaining("does not know");
         assertThat(PeerChannel.values()).noneMatch(channel -> a.check.admits(D, channel));
@@ -325,7 +370,7 @@ final class IdentityCheckTest {
 
         assertThat(PeerChannel.values())
                 .filteredOn(channel -> a.check.admits(D, channel))
-                .containsExactly(PeerChannel.LOG, PeerChannel.CONTROL, PeerChannel.FILES);
+                .containsExactly(PeerChannel.LOG, CONTROL, PeerChannel.FILES);
     }
 
     @Test
@@ -346,8 +391,8 @@ final class IdentityCheckTest {
     void malformed_hello_is_rejected() throws Exception {
         IdentityCheck check = start(A, "a").check;
         for (int bytes : List.of(0, 3, 20)) {
-            assertThatThrownBy(() ->
-                            check.verify(B, ByteBuffer.allocate(bytes), false).join())
+            assertThatThrownBy(() -> check.verify(B, CONTROL, ByteBuffer.allocate(bytes), false)
+                            .join())
                     .isInstanceOf(PeerException.class);
         }
     }
