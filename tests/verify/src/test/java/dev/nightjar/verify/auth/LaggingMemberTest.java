@@ -42,6 +42,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 @ValueSource(strings = {"simple", "jwt"})
 class LaggingMemberTest {
     private static final Duration LAG = Duration.ofMillis(150);
+    private static final RangeRequest SERIALIZABLE_RANGE = RangeRequest.newBuilder()
+            .setKey(ByteString.copyFromUtf8("k"))
+            .setSerializable(true)
+            .build();
 
     private final LocalCluster cluster;
     private final int followerIndex;
@@ -87,16 +91,12 @@ class LaggingMemberTest {
         // The follower has not applied AuthEnable yet.
         var _ = follower.withToken(Accounts.token(leader, Accounts.ROOT)).put("k", "0");
         var _ = follower.withToken(newToken(root, "put")).put("k", "1");
-        RangeRequest serializableRange = RangeRequest.newBuilder()
-                .setKey(ByteString.copyFromUtf8("k"))
-                .setSerializable(true)
-                .build();
         assertThat(follower.withToken(newToken(root, "range"))
                         .kv()
-                        .range(serializableRange)
+                        .range(SERIALIZABLE_RANGE)
                         .getCount())
                 .isOne();
-        assertThat(follower.withToken(newToken(root, "stream")).kv().rangeStream(serializableRange))
+        assertThat(follower.withToken(newToken(root, "stream")).kv().rangeStream(SERIALIZABLE_RANGE))
                 .toIterable()
                 .hasSize(1);
         ApiClient json = follower.withInterceptor(new JsonGatewayInterceptor(address(followerIndex)));
@@ -136,6 +136,7 @@ class LaggingMemberTest {
                         .build());
         try (KeepAliveCall renewals = KeepAliveCall.open(user)) {
             renewals.send(lease);
+            var _ = user.kv().range(SERIALIZABLE_RANGE); // follows the renewal on its connection
             cluster.member(followerIndex).disk().repair();
             assertThat(renewals.awaitEnd().getDescription()).isEqualTo("etcdserver: permission denied");
         }

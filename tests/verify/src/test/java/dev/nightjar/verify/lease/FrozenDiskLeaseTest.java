@@ -10,6 +10,7 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.server.FaultHooks;
 import dev.nightjar.server.StartupException;
+import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.testkit.LocalDisk;
 import dev.nightjar.testkit.LocalMember;
@@ -34,13 +35,17 @@ final class FrozenDiskLeaseTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
     private static final long TTL_SECONDS = 60;
 
+    /** Long enough that a busy machine does not depose the leader, because frozen members cannot elect another. */
+    private static final long ELECTION_SECONDS = 3;
+
     private final LocalCluster cluster;
     private final List<ApiClient> clients;
     private final ApiClient leader;
     private final long lease;
 
     FrozenDiskLeaseTest(int members) throws StartupException {
-        cluster = LocalCluster.start(members);
+        cluster = LocalCluster.start(
+                ClusterSettings.of(members).with("election-timeout", String.valueOf(1000 * ELECTION_SECONDS)));
         clients = cluster.members().stream()
                 .map(member -> new ApiClient(address(member)))
                 .toList();
@@ -66,7 +71,7 @@ final class FrozenDiskLeaseTest {
         cluster.members().forEach(member -> member.disk().freeze());
         Await.until("a blocked write would have been detected", TIMEOUT, () -> {
             renewEverywhere();
-            return leader.timeToLive(hour) < 3600 - 4;
+            return leader.timeToLive(hour) < 3600 - 3 * ELECTION_SECONDS;
         });
         assertThat(cluster.members()).noneMatch(FrozenDiskLeaseTest::isStalled);
     }
