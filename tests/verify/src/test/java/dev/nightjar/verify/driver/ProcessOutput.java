@@ -51,6 +51,7 @@ public final class ProcessOutput {
             for (String line = in.readLine(); line != null; line = in.readLine()) {
                 out.write(line);
                 out.newLine();
+                out.flush(); // a test that has waited for this line, or for the exit, may read the file
                 add(line);
             }
             end(null);
