@@ -38,6 +38,8 @@ public final class Compaction implements RecordStore.MergeIndex {
     /** The write lock is released after each page. */
     static final int PAGES_PER_STEP = 16;
 
+    private static final int SLABS_PER_STEP = 16;
+
     /** A snapshot is written on close only if startup would otherwise replay at least this much. */
     static final long MIN_REPLAY_BYTES_FOR_FINAL_SNAPSHOT = 1 << 20;
 
@@ -49,9 +51,6 @@ public final class Compaction implements RecordStore.MergeIndex {
     private final CompactionHashes hashes;
     private @Nullable IndexCompaction indexCompaction;
     private IndexSnapshot.@Nullable Writer snapshot;
-
-    /** Whether a snapshot has been requested but must wait until all dropped addresses are released. */
-    private boolean snapshotPending;
 
     private boolean defragmenting;
     private boolean shortOfSpace;
@@ -151,7 +150,7 @@ public final class Compaction implements RecordStore.MergeIndex {
         for (int i = 0; i < PAGES_PER_STEP && dropped < maxRecords && !current.isDone(); i++) {
             dropped += compactPage(current);
         }
-        if (current.isDone()) {
+        if (current.isDone() && !index.freeMemory(SLABS_PER_STEP)) {
             indexCompactedRevision = current.revision();
             indexCompaction = null;
         }
@@ -172,15 +171,6 @@ public final class Compaction implements RecordStore.MergeIndex {
         }
         droppedRecords.addAndGet(dropped.length);
         return dropped.length;
-    }
-
-    /** Releases more records of a detached history list and returns whether any remain. */
-    private boolean releaseDetached() {
-        if (indexCompaction != null && indexCompaction.hasDetachedList()) {
-            compactPage(indexCompaction);
-            return indexCompaction.hasDetachedList();
-        }
-        return false;
     }
 
     private @Nullable IndexCompaction beginIndexCompaction() {
@@ -220,7 +210,7 @@ public final class Compaction implements RecordStore.MergeIndex {
      */
     public synchronized boolean mergeStep(boolean defragmenting) throws IOException {
         this.defragmenting = defragmenting;
-        return !replaced && (isPausedForSnapshot() || releaseDetached() || records.mergeStep(this));
+        return !replaced && (isPausedForSnapshot() || records.mergeStep(this));
     }
 
     /** Runs {@link RecordStore#scrubStep} under the monitor, which keeps merges and installs from deleting the file. */
@@ -233,6 +223,11 @@ public final class Compaction implements RecordStore.MergeIndex {
         if (!replaced) {
             records.unloadIdleFiles();
         }
+    }
+
+    /** Runs an action while no step changes the index. */
+    synchronized void runPaused(Runnable action) {
+        action.run();
     }
 
     // ---- index snapshots
@@ -254,10 +249,6 @@ public final class Compaction implements RecordStore.MergeIndex {
         if (current == null) {
             if (replaced || records.isMerging()) {
                 return false;
-            }
-            snapshotPending = releaseDetached();
-            if (snapshotPending) {
-                return true;
             }
             snapshot = snapshotWriters.apply(records.beginIndexSnapshot(indexCompactedRevision));
             return true;
@@ -298,14 +289,13 @@ public final class Compaction implements RecordStore.MergeIndex {
     synchronized void abortSnapshot() throws IOException {
         IndexSnapshot.Writer current = snapshot;
         snapshot = null;
-        snapshotPending = false;
         if (current != null) {
             current.abort();
         }
     }
 
     private boolean isPausedForSnapshot() {
-        return snapshot != null || snapshotPending;
+        return snapshot != null;
     }
 
     /**

@@ -86,11 +86,10 @@ public final class MvccStore implements AutoCloseable {
     /** Apply thread only. */
     private boolean holdsBatchPermit;
 
-    private MvccStore(
-            RecordStore records, Executor preallocator, Executor background, long maxListedBytes, RowTable... tables)
+    private MvccStore(RecordStore records, Executor background, long maxListedBytes, RowTable... tables)
             throws IOException {
         this.background = background;
-        writeState = StoreState.open(records, this::acquireBatchPermit, preallocator, maxListedBytes, tables);
+        writeState = StoreState.open(records, this::acquireBatchPermit, maxListedBytes, tables);
         state = writeState;
         changes = new StoreChanges(
                 this::openScope,
@@ -105,17 +104,17 @@ public final class MvccStore implements AutoCloseable {
      * @throws IOException if the records cannot be read
      */
     public static MvccStore open(RecordStore records, RowTable... tables) throws IOException {
-        return new MvccStore(records, _ -> {}, Runnable::run, WriteBatch.DEFAULT_LISTED_BYTES, tables);
+        return new MvccStore(records, Runnable::run, WriteBatch.DEFAULT_LISTED_BYTES, tables);
     }
 
     /**
-     * Like {@link #open(RecordStore, RowTable...)}, with an executor that allocates and frees memory in the background.
+     * Like {@link #open(RecordStore, RowTable...)}, with an executor that frees memory in the background.
      *
      * @param maxListedBytes the limit on the changes that a commit returns
      */
     public static MvccStore open(RecordStore records, Executor background, long maxListedBytes, RowTable... tables)
             throws IOException {
-        return new MvccStore(records, background, background, maxListedBytes, tables);
+        return new MvccStore(records, background, maxListedBytes, tables);
     }
 
     // ---- any thread
@@ -151,8 +150,8 @@ public final class MvccStore implements AutoCloseable {
     }
 
     /**
-     * Returns an estimate of the off-heap memory that the key index needs. It includes what deleting every key would
-     * add, because a full index is recovered by deleting. Compaction lowers it.
+     * Returns the off-heap memory of the key index, plus what deleting every key would add,
+     * because a full index is recovered by deleting. Compaction lowers it.
      */
     public long indexBytes() {
         return state.index.offHeapBytes() + keyCount() * KeyIndex.DELETE_BYTES;

@@ -16,9 +16,11 @@ import dev.nightjar.core.storage.IndexSnapshotWriter;
 import dev.nightjar.core.storage.RecordStore;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
-import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One set of store files together with the in-memory structures built from it. This class wires those parts together
@@ -45,6 +47,9 @@ final class StoreState {
     /** Size of the change records that have not been dropped by compaction. */
     private final AtomicLong changeBytesInUse = new AtomicLong();
 
+    /** Owns the mapping that the index has been moved to, if any. */
+    private volatile @Nullable Arena spilledIndex;
+
     private StoreState(RecordStore records, KeyIndex index, Rows rows, Runnable beforeFirstWrite, long maxListedBytes) {
         this.maxListedBytes = maxListedBytes;
         this.records = records;
@@ -62,12 +67,7 @@ final class StoreState {
      *
      * @param beforeFirstWrite runs on the apply thread before each batch changes anything
      */
-    static StoreState open(
-            RecordStore records,
-            Runnable beforeFirstWrite,
-            Executor preallocator,
-            long maxListedBytes,
-            RowTable... tables)
+    static StoreState open(RecordStore records, Runnable beforeFirstWrite, long maxListedBytes, RowTable... tables)
             throws IOException {
         KeyIndex index = null;
         boolean opened = false;
@@ -76,7 +76,7 @@ final class StoreState {
             long loadedRevision = -1;
             try (IndexSnapshotReader snapshot = records.indexSnapshot()) {
                 if (snapshot != null) {
-                    index = IndexSnapshot.load(snapshot, rows, preallocator);
+                    index = IndexSnapshot.load(snapshot, rows);
                     loadedRevision = snapshot.indexCompactedRevision();
                 }
             } catch (CorruptStoreException e) {
@@ -134,7 +134,36 @@ final class StoreState {
             throw new IOException("the snapshot in " + checkpoint + " is not newer than the store: it ends at " + next
                     + ", the store at " + current);
         }
-        return open(successor, beforeFirstWrite, _ -> {}, maxListedBytes, tables);
+        spillIndex();
+        try {
+            return open(successor, beforeFirstWrite, maxListedBytes, tables);
+        } catch (IOException e) {
+            unspillIndex();
+            throw e;
+        }
+    }
+
+    /** Moves a large index to a temporary file, where it still serves reads, so that memory need not hold two. */
+    private void spillIndex() {
+        compaction.runPaused(() -> {
+            Arena arena = Arena.ofShared();
+            MemorySegment file = records.allocateFileBacked(arena, index.offHeapBytes());
+            if (file == null) {
+                arena.close();
+            } else {
+                spilledIndex = arena;
+                index.moveTo(file);
+            }
+        });
+    }
+
+    private void unspillIndex() {
+        Arena arena = spilledIndex;
+        if (arena != null) {
+            compaction.runPaused(() -> index.moveTo(null));
+            spilledIndex = null;
+            arena.close();
+        }
     }
 
     long sizeInUseBytes() {
@@ -154,14 +183,16 @@ final class StoreState {
 
     /** Unmaps the files and frees the index without writing anything. */
     void discard() throws IOException {
-        try (index) {
+        try (Arena _ = spilledIndex;
+                index) {
             records.discard();
         }
     }
 
     /** Persists the applied index and, if worthwhile, an index snapshot; then frees everything. */
     void close() throws IOException {
-        try (index;
+        try (Arena _ = spilledIndex;
+                index;
                 records) {
             if (batch.isCommitted()) {
                 batch.recordAppliedIndex();

@@ -5,6 +5,8 @@
 package dev.nightjar.core.storage;
 
 import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
@@ -160,6 +162,10 @@ public interface RecordStore extends AutoCloseable {
      * @throws IOException if the checkpoint is corrupt
      */
     RecordStore openReplacement(Path checkpoint) throws IOException;
+
+    /** Returns memory that is backed by a temporary file, or null if the size is small or the disk cannot take it. */
+    @Nullable
+    MemorySegment allocateFileBacked(Arena arena, long bytes);
 
     /**
      * Durably switches to a store returned by {@link #openReplacement} and deletes this store's files. This store

@@ -22,7 +22,7 @@ public final class Varint {
     }
 
     /** Writes a value and returns the position after it. */
-    static int write(ByteBuffer target, int position, long value) {
+    public static int write(ByteBuffer target, int position, long value) {
         long remaining = value;
         int pos = position;
         while ((remaining & ~0x7fL) != 0) {

@@ -189,7 +189,7 @@ class CompactionTest {
     }
 
     @Test
-    void long_history_is_compacted_in_steps_that_a_snapshot_waits_for() throws IOException {
+    void long_history_is_compacted_in_steps_between_which_a_snapshot_is_consistent() throws IOException {
         FaultyFileSystem files = new FaultyFileSystem();
         SegmentLog.Options options =
                 new SegmentLog.Options(TestFileSystems.of(files), Path.of("/store"), 32 << 20, 7, Runnable::run);
@@ -222,7 +222,7 @@ class CompactionTest {
             while (more) {
                 more = store.compaction().indexSnapshotStep();
             }
-            assertThat(store.sizeInUseBytes()).as("one of the two keys").isBetween(before / 3, 2 * before / 3);
+            assertThat(store.sizeInUseBytes()).isEqualTo(beforeSnapshot);
         }
         try (MvccStore store = MvccStore.open(SegmentLog.open(options))) {
             compactAll(store);

@@ -29,6 +29,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Reads a store on real files while Raft snapshots are installed. */
@@ -54,8 +56,14 @@ class ConcurrentInstallTest {
     }
 
     private MvccStore open(String name) throws IOException {
+        long nativeBytes = 100_000; // less than any index, so each install moves the old one to a file
         return MvccStore.open(SegmentLog.open(new SegmentLog.Options(
-                TestFileSystems.real(), directory.resolve(name), 1 << 18, name.hashCode(), Runnable::run)));
+                TestFileSystems.real(),
+                directory.resolve(name),
+                1 << 18,
+                name.hashCode(),
+                Runnable::run,
+                nativeBytes)));
     }
 
     @AfterEach
@@ -141,6 +149,20 @@ class ConcurrentInstallTest {
             });
             next = reached < 0 ? source.compactedRevision() : reached;
         }
+    }
+
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void old_index_is_in_a_file_until_it_is_freed() throws IOException {
+        putMany(leader, KEYS, "before");
+        install();
+        try (ReadView view = follower.view(0)) {
+            putMany(leader, KEYS, "after");
+            install();
+            assertThat(Files.readString(Path.of("/proc/self/maps"))).contains(directory + "/follower/spill.tmp");
+            assertThat(view.range(all()).kvs()).hasSize(KEYS);
+        }
+        assertThat(Files.readString(Path.of("/proc/self/maps"))).doesNotContain(directory + "/follower/spill.tmp");
     }
 
     /** The stores have the same history but different record addresses. */

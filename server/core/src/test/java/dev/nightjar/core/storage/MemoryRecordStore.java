@@ -6,6 +6,7 @@ package dev.nightjar.core.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -230,4 +231,9 @@ public final class MemoryRecordStore implements RecordStore {
 
     @Override
     public void close() {}
+
+    @Override
+    public @Nullable MemorySegment allocateFileBacked(Arena arena, long bytes) {
+        return null;
+    }
 }

@@ -39,6 +39,15 @@ public final class ChangeWord {
         return (int) (word >>> LENGTH_SHIFT) & MAX_LENGTH;
     }
 
+    /** Returns all of a word but its revision. */
+    static short attributes(long word) {
+        return (short) (word >>> LENGTH_SHIFT);
+    }
+
+    static long withAttributes(long word, short attributes) {
+        return revision(word) | (long) attributes << LENGTH_SHIFT;
+    }
+
     static long tombstone(long revision) {
         return revision | TOMBSTONE;
     }

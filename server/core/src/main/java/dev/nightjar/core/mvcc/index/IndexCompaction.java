@@ -16,13 +16,10 @@ import org.jspecify.annotations.Nullable;
  * <p>Each key keeps its newest change at or below the compaction revision, unless that is a tombstone below the
  * revision, and all later changes.
  *
- * <p>A key can have millions of changes. A long history list is therefore detached from its key in one step, and the
- * addresses of its dropped changes are reported in the following steps.
+ * <p>A key's changes are dropped oldest first, so the index is consistent after each step. The last steps defragment it;
+ * the caller then {@linkplain KeyIndex#freeMemory frees the memory}.
  */
 public final class IndexCompaction {
-
-    /** A page that uses fewer bytes is merged with its right sibling if both fit in one page. */
-    private static final int MERGE_THRESHOLD_BYTES = LeafPages.PAGE_BYTES / 3;
 
     /** Bounds the time that one step holds the write lock to some tens of microseconds. */
     public static final int MAX_DROPPED_PER_STEP = 1024;
@@ -37,18 +34,15 @@ public final class IndexCompaction {
     private final long[] dropped = new long[MAX_DROPPED_PER_STEP];
     private int droppedCount;
     private byte @Nullable [] next = FIRST_KEY;
-
-    /** The detached history list (0 if none), how many of its changes are to be dropped, and how many have been. */
-    private int detached;
-
-    private int detachedCount;
-    private int detachedDropped;
+    private final IndexDefragmenter defragmenter;
+    private boolean done;
 
     public IndexCompaction(KeyIndex index, long revision) {
         this.index = index;
         this.pages = index.pages();
         this.history = index.history();
         this.revision = revision;
+        this.defragmenter = index.newDefragmenter();
     }
 
     /** Compacts an index that no other thread uses, passing the address of each dropped record to {@code onDropped}. */
@@ -60,6 +54,7 @@ public final class IndexCompaction {
                 onDropped.accept(address);
             }
         }
+        index.freeMemory(Integer.MAX_VALUE);
     }
 
     public long revision() {
@@ -67,12 +62,7 @@ public final class IndexCompaction {
     }
 
     public boolean isDone() {
-        return next == null && !hasDetachedList();
-    }
-
-    /** Returns whether changes have been removed from the index whose addresses have not been reported yet. */
-    public boolean hasDetachedList() {
-        return detached != 0;
+        return done;
     }
 
     /** Returns the addresses of the records that the last step dropped. */
@@ -84,49 +74,47 @@ public final class IndexCompaction {
 
     public void step() {
         droppedCount = 0;
-        if (hasDetachedList()) {
-            dropDetached();
-        } else if (next != null) {
+        if (next != null) {
             compactPage(next);
+        }
+        if (next == null && !done) {
+            done = !defragmenter.step(index.root(), MAX_DROPPED_PER_STEP);
         }
     }
 
-    /** Compacts one page. If the step's limit is reached first, a later step revisits the page. */
+    /** Compacts one page. If the step's limit is reached first, a later step continues at the unfinished key. */
     private void compactPage(byte[] from) {
         int page = path.descend(index.root(), from);
-        for (int slot = pages.count(page) - 1; slot >= 0; slot--) {
-            if (hasDetachedList() || droppedCount == MAX_DROPPED_PER_STEP) {
+        for (int slot = pages.lowerBound(page, from); slot < pages.count(page); ) {
+            if (!trimHistory(page, slot)) {
+                next = pages.key(page, slot);
                 return;
             }
-            if (trim(page, slot)) {
+            if (isObsoleteTombstone(pages.word(page, slot))) {
+                drop(pages.address(page, slot));
                 int longKey = pages.longKey(page, slot);
                 if (longKey >= 0) {
                     pages.longKeys().remove(longKey);
                 }
                 pages.remove(page, slot);
+            } else {
+                slot++;
             }
         }
         next = path.upperBound();
         shrink(page);
     }
 
-    /** Drops the superseded changes of one key and returns whether its entry is to be removed. */
-    private boolean trim(int page, int slot) {
-        long word = pages.word(page, slot);
-        int list = pages.history(page, slot);
-        if (ChangeWord.revision(word) <= revision) {
-            if (list != 0) {
-                dropFirst(page, slot, history.count(list));
-            }
-            if (isObsoleteTombstone(word)) {
-                drop(pages.address(page, slot));
+    /** Drops the superseded changes of one key. Returns false if the step's limit is reached first. */
+    private boolean trimHistory(int page, int slot) {
+        long visible = index.wordAt(page, slot, revision);
+        long firstKept = ChangeWord.revision(visible) + (isObsoleteTombstone(visible) ? 1 : 0);
+        while (droppedCount + KeyHistory.MAX_CHUNK_CHANGES <= MAX_DROPPED_PER_STEP) {
+            int list = pages.history(page, slot);
+            if (history.floor(list, firstKept - 1) == null) {
                 return true;
             }
-        } else if (list != 0) {
-            int newest = history.floor(list, revision);
-            if (newest >= 0) {
-                dropFirst(page, slot, isObsoleteTombstone(history.word(list, newest)) ? newest + 1 : newest);
-            }
+            pages.setHistory(page, slot, history.dropOldest(list, firstKept, this::drop));
         }
         return false;
     }
@@ -136,42 +124,13 @@ public final class IndexCompaction {
         return ChangeWord.isTombstone(word) && ChangeWord.revision(word) < revision;
     }
 
-    private void dropFirst(int page, int slot, int count) {
-        if (count == 0) {
-            return;
-        }
-        int list = pages.history(page, slot);
-        if (droppedCount + count < MAX_DROPPED_PER_STEP) { // leave one element for a tombstone
-            for (int i = 0; i < count; i++) {
-                drop(history.address(list, i));
-            }
-            pages.setHistory(page, slot, history.dropFirst(list, count));
-        } else {
-            pages.setHistory(page, slot, history.copyWithoutFirst(list, count));
-            detached = list;
-            detachedCount = count;
-            detachedDropped = 0;
-        }
-    }
-
-    private void dropDetached() {
-        int end = Math.min(detachedCount, detachedDropped + MAX_DROPPED_PER_STEP);
-        while (detachedDropped < end) {
-            drop(history.address(detached, detachedDropped++));
-        }
-        if (end == detachedCount) {
-            history.release(detached);
-            detached = 0;
-        }
-    }
-
     private void drop(long address) {
         dropped[droppedCount++] = address;
     }
 
     // ---- rebalancing
 
-    /** Removes the page if it is empty or merges it if it is small, then does the same for its ancestors. */
+    /** Removes the page if it is empty or merges it into its left sibling, which is already compacted; likewise its ancestors. */
     private void shrink(int page) {
         int depth = path.depth();
         InnerNode node = path.node(depth);
@@ -181,13 +140,10 @@ public final class IndexCompaction {
                 node.remove(child);
                 pages.free(page);
             }
-        } else if (pages.usedBytes(page) < MERGE_THRESHOLD_BYTES && child < node.size - 1) {
-            int right = node.pages[child + 1];
-            if (index.editor().merge(page, right)) {
-                node.counts[child] += node.counts[child + 1];
-                node.remove(child + 1);
-                pages.free(right);
-            }
+        } else if (child > 0 && index.editor().merge(node.pages[child - 1], page)) {
+            node.counts[child - 1] += node.counts[child];
+            node.remove(child);
+            pages.free(page);
         }
         for (int level = depth - 1; level >= 0; level--) {
             shrinkChild(path.node(level), path.child(level));
@@ -199,13 +155,10 @@ public final class IndexCompaction {
         InnerNode node = parent.nodes[child];
         if (node.size == 0) {
             parent.remove(child);
-        } else if (node.size < InnerNode.MERGE_THRESHOLD && child < parent.size - 1) {
-            InnerNode right = parent.nodes[child + 1];
-            if (node.size + right.size <= InnerNode.MAX_CHILDREN - InnerNode.MERGE_THRESHOLD) {
-                node.append(parent.separatorAfter(child), right);
-                parent.counts[child] += parent.counts[child + 1];
-                parent.remove(child + 1);
-            }
+        } else if (child > 0 && parent.nodes[child - 1].size + node.size <= InnerNode.MERGE_THRESHOLD) {
+            parent.nodes[child - 1].append(parent.separatorAfter(child - 1), node);
+            parent.counts[child - 1] += parent.counts[child];
+            parent.remove(child);
         }
     }
 

@@ -128,14 +128,7 @@ public abstract class IndexScan {
                 return;
             }
             int list = index.pages().history(page, slot);
-            KeyHistory history = index.history();
-            int last = history.floor(list, toRevision);
-            for (int i = history.floor(list, fromRevision - 1) + 1; i <= last; i++) {
-                if (!visitor.visit(history.word(list, i), history.address(list, i))) {
-                    return;
-                }
-            }
-            if (newest <= toRevision) {
+            if (index.history().forEach(list, fromRevision, toRevision, visitor) && newest <= toRevision) {
                 visitor.visit(word(), address());
             }
         }

@@ -13,12 +13,13 @@ import dev.nightjar.core.storage.IndexSnapshotWriter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
-import java.util.concurrent.Executor;
+import java.util.Queue;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,23 +32,24 @@ import org.jspecify.annotations.Nullable;
  * <p>The storage layer frames and checksums the chunks, which are little-endian:
  *
  * <pre>
- *   PAGES     for each non-empty leaf in key order: lower bound, page, start of each key's history, long keys
- *   HISTORY   a key and further pairs of its history; follows the PAGES chunk that contains the key
+ *   PAGES     for each non-empty leaf in key order: lower bound, page, histories of one chunk, long keys
+ *   HISTORY   pairs of a key and a run of chunks of its longer history; follows the PAGES that contain the key
  *   ROWS      for each row: type, id, body
  * </pre>
  */
 public final class IndexSnapshot {
 
     // Chunk kinds.
-    static final int PAGES = 1;
-    static final int HISTORY = 2;
     static final int ROWS = 3;
+    static final int PAGES = 4;
+    static final int HISTORY = 5;
 
-    /** History pairs copied together with a page; bounds the time that the read lock is held. */
-    static final int INLINE_PAIRS = 16;
+    // Release 0.3.0 wrote these instead, with histories as pairs of word and address.
+    private static final int OLD_PAGES = 1;
+    private static final int OLD_HISTORY = 2;
 
-    /** Pairs of a longer history copied per lock acquisition. */
-    static final int CHUNK_PAIRS = 2048;
+    /** Chunks of a history copied per lock acquisition. */
+    private static final int CHUNKS_PER_RUN = 64;
 
     /** Bytes written per step: about a millisecond of work. */
     static final int CHUNK_BYTES = 1 << 20;
@@ -57,15 +59,12 @@ public final class IndexSnapshot {
     /**
      * Builds an index from a snapshot and adds the snapshot's rows to the empty {@code rows}.
      *
-     * @param preallocator allocates index memory in the background; may run tasks late or not at all
      * @throws CorruptStoreException if the snapshot is corrupt
      */
-    public static KeyIndex load(IndexSnapshotReader snapshot, Rows rows, Executor preallocator) throws IOException {
+    public static KeyIndex load(IndexSnapshotReader snapshot, Rows rows) throws IOException {
         KeyIndex index = new KeyIndex();
-        SlabAllocator allocator = index.pages().allocator();
         boolean loaded = false;
         try {
-            allocator.startPreallocation(preallocator);
             new Loader(snapshot, index, rows).read();
             loaded = true;
             return index;
@@ -73,7 +72,6 @@ public final class IndexSnapshot {
             // The checksums match but the content is invalid. The caller falls back to replaying the log.
             throw snapshot.corrupt("invalid content: " + e);
         } finally {
-            allocator.stopPreallocation();
             if (!loaded) {
                 index.close();
             }
@@ -98,15 +96,22 @@ public final class IndexSnapshot {
             DONE
         }
 
-        /** The part of a key's history that was not copied with its page. */
-        private record LongHistory(byte[] key, int from, int to) {}
+        /**
+         * A history that is written after its page. Only its last chunk can change meanwhile, so that is copied at once.
+         */
+        private record LongHistory(byte[] key, ByteBuffer lastChunk, long newestRevision) {}
 
         private final IndexSnapshotWriter writer;
         private final KeyIndex index;
         private final Rows rows;
         private final FrameCounter frames;
         private final TreePath path = new TreePath();
-        private final List<LongHistory> longHistories = new ArrayList<>();
+        private final Queue<LongHistory> longHistories = new ArrayDeque<>();
+        private long longHistoryBytes;
+
+        /** Where the first of the long histories continues. */
+        private long nextRevision;
+
         private ByteBuffer buffer = ByteBuffer.allocateDirect(2 * CHUNK_BYTES).order(ByteOrder.LITTLE_ENDIAN);
         private State state = State.PAGES;
         private byte @Nullable [] next = {};
@@ -142,15 +147,18 @@ public final class IndexSnapshot {
         }
 
         private void writePages() throws IOException {
-            while (buffer.position() < CHUNK_BYTES && next != null) {
-                copyPage(next);
+            if (longHistories.isEmpty()) {
+                longHistoryBytes = 0;
+                while (buffer.position() + longHistoryBytes < CHUNK_BYTES && next != null) {
+                    copyPage(next);
+                }
+                flush(PAGES);
             }
-            flush(PAGES);
-            for (LongHistory history : longHistories) {
-                writeHistory(history);
+            while (buffer.position() < CHUNK_BYTES && !longHistories.isEmpty()) {
+                copyLongHistory(longHistories.element());
             }
-            longHistories.clear();
-            if (next == null) {
+            flush(HISTORY);
+            if (next == null && longHistories.isEmpty()) {
                 remainingRows = rows.all();
                 state = State.ROWS;
             }
@@ -158,7 +166,7 @@ public final class IndexSnapshot {
 
         private void copyPage(byte[] from) {
             int start = buffer.position();
-            ensureCapacity(CHUNK_BYTES / 2 + from.length); // ample for a page and its inline histories
+            ensureCapacity(CHUNK_BYTES / 2 + from.length); // enough for a page and a chunk of each history
             putBytes(from);
             int pageStart = buffer.position();
             List<byte[]> longKeys = new ArrayList<>();
@@ -182,30 +190,31 @@ public final class IndexSnapshot {
             }
         }
 
-        /**
-         * Writes the slots that have a history, then their lists, so that the reader can load the lists in one copy.
-         */
+        /** Writes the number of histories, and for each its slot and whether it is a single chunk, which then follows. */
         private void copyHistories(int page) {
             KeyHistory history = index.history();
-            int count = index.pages().count(page);
             int countPosition = buffer.position();
-            buffer.put((byte) 0); // placeholder for the count; a page has about 100 slots at most
-            for (int slot = 0; slot < count; slot++) {
+            int count = 0;
+            buffer.put((byte) 0); // a page has about 100 slots at most
+            for (int slot = 0; slot < index.pages().count(page); slot++) {
                 int list = index.pages().history(page, slot);
-                if (list != 0) {
-                    int changes = history.count(list);
-                    int inline = Math.min(changes, INLINE_PAIRS);
-                    buffer.put((byte) slot).put((byte) inline);
-                    if (changes > inline) {
-                        longHistories.add(new LongHistory(index.pages().key(page, slot), inline, changes));
-                    }
+                if (list == 0) {
+                    continue;
+                }
+                count++;
+                buffer.put((byte) slot).put((byte) (history.isChunk(list) ? 1 : 0));
+                if (history.isChunk(list)) {
+                    history.writeChunk(list, buffer);
+                } else {
+                    int last = history.chunkFor(list, Long.MAX_VALUE);
+                    ByteBuffer copy = ByteBuffer.allocate(history.size(last));
+                    history.writeChunk(last, copy);
+                    byte[] key = index.pages().key(page, slot);
+                    longHistories.add(new LongHistory(key, copy.flip(), history.newestRevision(last)));
+                    longHistoryBytes += key.length + copy.limit();
                 }
             }
-            int end = buffer.position();
-            buffer.put(countPosition, (byte) ((end - countPosition) / 2));
-            for (int position = countPosition + 1; position < end; position += 2) {
-                history.copyTo(index.pages().history(page, buffer.get(position)), buffer.get(position + 1), buffer);
-            }
+            buffer.put(countPosition, (byte) count);
         }
 
         /**
@@ -226,25 +235,32 @@ public final class IndexSnapshot {
             buffer.put(countPosition, (byte) target.size());
         }
 
-        /** Writes the remainder of a long history in chunks. It cannot change, because compaction is paused. */
-        private void writeHistory(LongHistory remainder) throws IOException {
+        /** Writes the key, the number of chunks, and the next chunks of a long history. */
+        private void copyLongHistory(LongHistory remainder) {
             KeyHistory history = index.history();
-            for (int from = remainder.from; from < remainder.to; from += CHUNK_PAIRS) {
-                int to = Math.min(remainder.to, from + CHUNK_PAIRS);
-                ensureCapacity(CHUNK_BYTES + remainder.key.length);
-                putBytes(remainder.key);
-                buffer.putInt(to - from);
-                long stamp = index.lock().readLock();
-                try {
-                    int list = index.historyOf(remainder.key);
-                    for (int i = from; i < to; i++) {
-                        buffer.putLong(history.word(list, i)).putLong(history.address(list, i));
+            ensureCapacity(CHUNK_BYTES / 2 + remainder.key.length);
+            putBytes(remainder.key);
+            int countPosition = buffer.position();
+            int count = 0;
+            buffer.put((byte) 0);
+            long stamp = index.lock().readLock();
+            try {
+                int list = index.historyOf(remainder.key);
+                while (count < CHUNKS_PER_RUN) {
+                    count++;
+                    int chunk = history.chunkFor(list, nextRevision);
+                    nextRevision = history.newestRevision(chunk) + 1;
+                    if (nextRevision > remainder.newestRevision) {
+                        buffer.put(longHistories.remove().lastChunk);
+                        nextRevision = 0;
+                        break;
                     }
-                } finally {
-                    index.lock().unlockRead(stamp);
+                    history.writeChunk(chunk, buffer);
                 }
-                flush(HISTORY);
+            } finally {
+                index.lock().unlockRead(stamp);
             }
+            buffer.put(countPosition, (byte) count);
         }
 
         private void writeRows() throws IOException {
@@ -313,12 +329,16 @@ public final class IndexSnapshot {
         void read() throws IOException {
             for (ByteBuffer chunk = snapshot.next(); chunk != null; chunk = snapshot.next()) {
                 switch (snapshot.kind()) {
-                    case PAGES -> {
+                    case PAGES, OLD_PAGES -> {
                         while (chunk.hasRemaining()) {
                             readPage(chunk);
                         }
                     }
-                    case HISTORY -> readLongHistory(chunk);
+                    case HISTORY, OLD_HISTORY -> {
+                        while (chunk.hasRemaining()) {
+                            readLongHistory(chunk);
+                        }
+                    }
                     case ROWS -> {
                         while (chunk.hasRemaining()) {
                             rows.put(chunk.getInt(), getBytes(chunk), getBytes(chunk));
@@ -336,7 +356,11 @@ public final class IndexSnapshot {
         private void readPage(ByteBuffer chunk) {
             byte[] lowerBound = getBytes(chunk);
             int page = pages.copyFrom(chunk);
-            readHistories(page, chunk);
+            if (snapshot.kind() == OLD_PAGES) {
+                readOldHistories(page, chunk);
+            } else {
+                readHistories(page, chunk);
+            }
             readLongKeys(page, chunk);
             int position = loaded.size();
             if (position > 0) {
@@ -350,23 +374,38 @@ public final class IndexSnapshot {
         }
 
         private void readHistories(int page, ByteBuffer chunk) {
-            int count = chunk.get();
-            if (count == 0) {
-                return;
+            for (int i = chunk.get(); i > 0; i--) {
+                int slot = chunk.get();
+                pages.setHistory(page, slot, readHistoryChunks(0, chunk));
             }
-            int slots = chunk.position();
-            int blocks = slots + 2 * count;
-            int bytes = 0;
-            for (int offset = slots; offset < blocks; offset += 2) {
-                bytes += KeyHistory.copyBytes(chunk.get(offset + 1));
+        }
+
+        private int readHistoryChunks(int list, ByteBuffer chunk) {
+            int extended = list;
+            for (int i = chunk.get(); i > 0; i--) {
+                extended = index.history().readChunk(extended, chunk);
             }
-            int end = chunk.limit();
-            int list = index.history().copyFrom(chunk.position(blocks).limit(blocks + bytes), count);
-            chunk.limit(end).position(blocks + bytes);
-            for (int offset = slots; offset < blocks; offset += 2) {
-                pages.setHistory(page, chunk.get(offset), list);
-                list = KeyHistory.nextLoadedId(list, chunk.get(offset + 1));
+            return extended;
+        }
+
+        /** Reads a count, that many pairs of slot and length, and then the lists, each padded to its capacity. */
+        private void readOldHistories(int page, ByteBuffer chunk) {
+            byte[] slots = new byte[2 * chunk.get()];
+            chunk.get(slots);
+            for (int i = 0; i < slots.length; i += 2) {
+                int count = chunk.getInt();
+                int capacity = chunk.getInt();
+                pages.setHistory(page, slots[i], readOldPairs(0, count, chunk));
+                chunk.position(chunk.position() + (capacity - count) * 2 * Long.BYTES);
             }
+        }
+
+        private int readOldPairs(int list, int count, ByteBuffer chunk) {
+            int extended = list;
+            for (int i = 0; i < count; i++) {
+                extended = index.history().append(extended, chunk.getLong(), chunk.getLong());
+            }
+            return extended;
         }
 
         private void readLongKeys(int page, ByteBuffer chunk) {
@@ -381,15 +420,14 @@ public final class IndexSnapshot {
         private void readLongHistory(ByteBuffer chunk) throws CorruptStoreException {
             byte[] key = getBytes(chunk);
             int page = pageOf(key);
-            int slot = page < 0 ? -1 : pages.find(page, key);
-            int list = slot < 0 ? 0 : pages.history(page, slot);
-            if (list == 0) {
+            int slot = page == 0 ? -1 : pages.find(page, key);
+            if (slot < 0) {
                 throw snapshot.corrupt("history of an unknown key");
             }
-            for (int i = chunk.getInt(); i > 0; i--) {
-                list = index.history().append(list, chunk.getLong(), chunk.getLong());
-            }
-            pages.setHistory(page, slot, list);
+            int list = pages.history(page, slot);
+            boolean isOld = snapshot.kind() == OLD_HISTORY;
+            pages.setHistory(
+                    page, slot, isOld ? readOldPairs(list, chunk.getInt(), chunk) : readHistoryChunks(list, chunk));
         }
 
         private static byte[] getBytes(ByteBuffer chunk) {
@@ -398,10 +436,10 @@ public final class IndexSnapshot {
             return bytes;
         }
 
-        /** Returns the only loaded page that can contain a key, or -1 if there are no pages. */
+        /** Returns the only loaded page that can contain a key, or 0 if there are no pages. */
         private int pageOf(byte[] key) {
             int found = Collections.binarySearch(separators, key, Arrays::compareUnsigned);
-            return loaded.isEmpty() ? -1 : loaded.get(found < 0 ? -1 - found : found + 1);
+            return loaded.isEmpty() ? 0 : loaded.get(found < 0 ? -1 - found : found + 1);
         }
 
         private InnerNode buildTree() {

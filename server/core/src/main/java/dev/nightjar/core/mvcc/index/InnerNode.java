@@ -23,8 +23,8 @@ import org.jspecify.annotations.Nullable;
 final class InnerNode {
 
     static final int MAX_CHILDREN = 128;
-    /** A node with fewer children is merged with its right sibling if both fit in one node. */
-    static final int MERGE_THRESHOLD = MAX_CHILDREN / 4;
+    /** Siblings that have at most this many children together are merged. */
+    static final int MERGE_THRESHOLD = MAX_CHILDREN * 3 / 4;
 
     /** The common prefix may grow, so it is recomputed whenever the size reaches a multiple of this. */
     private static final int PREFIX_REFRESH_INTERVAL = 16;
@@ -290,6 +290,11 @@ final class InnerNode {
 
         int page() {
             return nodes[depth].pages[children[depth]];
+        }
+
+        /** Records that the page has moved. */
+        void setPage(int page) {
+            nodes[depth].pages[children[depth]] = page;
         }
 
         /** Returns the level of the page's parent; the root is level 0. */

@@ -4,320 +4,484 @@
  */
 package dev.nightjar.core.mvcc.index;
 
-import java.lang.foreign.MemorySegment;
-import java.lang.foreign.ValueLayout;
+import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.CodedOutputStream;
+import dev.nightjar.core.mvcc.index.IndexScan.ChangeVisitor;
+import dev.nightjar.core.storage.RecordAddress;
+import dev.nightjar.core.storage.Varint;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.List;
-import java.util.Map;
-import java.util.Objects;
+import java.util.Arrays;
+import java.util.function.IntUnaryOperator;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Off-heap storage for the older changes of keys. Each key with more than one change has a list of (change word,
- * address) pairs in revision order; the newest change is in the index entry instead. Guarded by the index's lock.
+ * The older changes of keys, at a few bytes each. Each key with more than one change has a list of (change word, address)
+ * pairs; the newest change is in the index entry instead. Guarded by the index's lock.
+ *
+ * <p>A list is a sequence of <i>chunks</i>. A chunk holds its newest change in full, and each older one as a delta from the
+ * next newer one, so recent changes are the fastest to find. Several chunks form a B+-tree that grows on the right and is
+ * compacted on the left. Chunks and nodes are blocks of the {@link SlabAllocator}. A list is identified by its root, or by 0
+ * if it is empty, and each method that changes a list returns its new id.
  *
  * <pre>
- *   block        0  count (4)    4  capacity, a power of two (4)
- *                8  word 0, address 0, word 1, address 1, … (16 per pair)
- *   free block   0  id of the next free block of this capacity, or 0 (4)
+ *   node    0  size in bytes (2)   2  height (1)   3  zero (1)      4  ids of the children, oldest first (4 each)
+ *   chunk   0  size in bytes (2)   2  zero (1)     3  changes (1)   4  stride (4)
+ *           8  change word (8)    16  address (8)                  24  deltas, newest first
+ *   delta   varint          difference of the revisions * 2, plus 1 if the attributes differ
+ *           zigzag varint   difference of the addresses - difference of the revisions * stride
+ *           2 bytes         the word's {@linkplain ChangeWord#attributes attributes}, only if they differ
  * </pre>
- * A list occupies one block, and its id encodes the block's slab and offset, so the id changes when the list moves. A
- * full list moves to a block of twice the capacity, and a compacted list to a smaller one. Vacated blocks go on a free
- * list per capacity.
+ * The stride estimates the log's bytes per revision. It affects only the size of the deltas.
  */
-final class KeyHistory implements AutoCloseable {
+final class KeyHistory {
+    /** The size of a list with one change. */
+    static final int CHUNK_HEADER_BYTES = 24;
 
-    static final int HEADER_BYTES = 8;
-    static final int PAIR_BYTES = 16;
+    /** A chunk of this size is full. The rest of its block of 512 bytes is for deltas that a segment merge lengthens. */
+    private static final int FULL_CHUNK_BYTES = 496;
 
-    static final int SLAB_BYTES = 256 << 10;
-    /** A list with a larger capacity gets a dedicated slab, which is freed when the list moves. */
-    static final int MAX_SHARED_CAPACITY = 4096;
+    /** A delta takes at least two bytes. */
+    static final int MAX_CHUNK_CHANGES = 1 + (FULL_CHUNK_BYTES - CHUNK_HEADER_BYTES) / 2;
 
-    /** The number of slabs that a list id can address: 32 GiB in all. */
-    private static final int MAX_SLABS = 1 << 17;
+    private static final int MAX_DELTA_BYTES = 7 + 10 + 2;
+    private static final int NODE_HEADER_BYTES = 4;
+    private static final int MAX_CHILDREN = 127;
 
-    /** List ids encode offsets in units of eight bytes. */
-    private static final int UNIT_BITS = 3;
+    // Offsets of the fields; the size is at 0.
+    private static final int HEIGHT = 2;
+    private static final int CHANGES = 3;
+    private static final int STRIDE = 4;
+    private static final int WORD = 8;
+    private static final int ADDRESS = 16;
 
-    private static final int SLAB_BITS = 15;
-    private static final ValueLayout.OfInt I32 = ValueLayout.JAVA_INT.withOrder(ByteOrder.LITTLE_ENDIAN);
-    private static final ValueLayout.OfLong I64 = ValueLayout.JAVA_LONG.withOrder(ByteOrder.LITTLE_ENDIAN);
+    private final SlabAllocator allocator;
 
-    /** Owns the shared slabs, which live until the history is closed. */
-    private final SlabAllocator allocator = new SlabAllocator(SLAB_BYTES, Long.BYTES);
+    /** The bytes that the next {@link #splice} inserts. */
+    private final ByteBuffer pending =
+            ByteBuffer.allocate(MAX_CHUNK_CHANGES * MAX_DELTA_BYTES).order(ByteOrder.LITTLE_ENDIAN);
 
-    /** Owners of the dedicated slabs, by slab number. */
-    private final Map<Integer, SlabAllocator> dedicatedAllocators = new HashMap<>();
-
-    private final List<MemorySegment> slabs = new ArrayList<>();
-    private final List<Integer> freeSlabNumbers = new ArrayList<>();
-    /** Heads of the free lists, indexed by log2 of the capacity. */
-    private final int[] freeLists = new int[Integer.numberOfTrailingZeros(MAX_SHARED_CAPACITY) + 1];
-
-    /** The slab that new blocks are carved from, and the offset of its unused part. */
-    private int currentSlab = -1;
-
-    private int currentOffset = SLAB_BYTES;
-    private int lists;
-
-    private volatile long usedBytes;
-
-    /** Cached buffer view of the slab being loaded; creating one per page would cost more than the copy. */
-    private ByteBuffer loadBuffer = ByteBuffer.allocate(0);
-
-    private int loadSlab = -1;
-
-    @Override
-    public void close() {
-        dedicatedAllocators.values().forEach(SlabAllocator::close);
-        allocator.close();
+    KeyHistory(SlabAllocator allocator) {
+        this.allocator = allocator;
     }
 
-    /** Returns the off-heap bytes allocated. */
-    long memoryBytes() {
-        return slabs.stream().mapToLong(MemorySegment::byteSize).sum();
-    }
-
-    /** Returns the size of the blocks in use. Needs no lock. */
-    long usedBytes() {
-        return usedBytes;
-    }
-
-    private void addUsedBytes(long bytes) {
-        long used = usedBytes; // not atomic; the index's write lock is held
-        usedBytes = used + bytes;
-    }
-
-    /** Returns the number of lists in use. */
-    int size() {
-        return lists;
-    }
-
-    /** Appends a change to a list, or to a new list if {@code id} is 0, and returns the list's new id. */
-    int append(int id, long word, long address) {
-        int target = id == 0 ? allocate(1) : id;
-        int count = count(target);
-        if (count == capacity(target)) {
-            target = move(target, 0, Math.multiplyExact(2, count));
+    /** One change of a key. */
+    record Change(long word, long address) {
+        long revision() {
+            return ChangeWord.revision(word);
         }
-        MemorySegment slab = slab(target);
-        long offset = pair(target, count);
-        slab.set(I64, offset, word);
-        slab.set(I64, offset + 8, address);
-        setCount(target, count + 1);
-        return target;
     }
 
-    int count(int id) {
-        return slab(id).get(I32, base(id));
-    }
+    // ---- reads
 
-    long word(int id, int index) {
-        return slab(id).get(I64, pair(id, index));
-    }
-
-    long address(int id, int index) {
-        return slab(id).get(I64, pair(id, index) + 8);
-    }
-
-    void setAddress(int id, int index, long address) {
-        slab(id).set(I64, pair(id, index) + 8, address);
-    }
-
-    /** Returns the index of the newest change at or below a revision, or -1 if there is none or {@code id} is 0. */
-    int floor(int id, long revision) {
-        if (id == 0) {
-            return -1;
+    /** Returns the newest change at or below a revision, or null if there is none. */
+    @Nullable
+    Change floor(int list, long revision) {
+        if (list == 0) {
+            return null;
         }
-        MemorySegment slab = slab(id);
+        if (isChunk(list)) {
+            ChunkReader reader = reader(list);
+            return reader.seek(revision) ? reader.change() : null;
+        }
+        int position = childFor(list, revision);
+        Change found = floor(child(list, position), revision);
+        return found == null && position > 0 ? floor(child(list, position - 1), revision) : found;
+    }
+
+    /** Visits the changes from one revision to another, inclusive. Returns false if the visitor has stopped. */
+    boolean forEach(int list, long from, long to, ChangeVisitor visitor) {
+        long last = list == 0 ? Long.MIN_VALUE : Math.min(to, newestRevision(list));
+        for (long next = from; next <= last; ) {
+            int chunk = chunkFor(list, next);
+            Change[] changes = decode(chunk, next);
+            for (int i = changes.length - 1; i >= 0 && changes[i].revision() <= to; i--) {
+                if (!visitor.visit(changes[i].word, changes[i].address)) {
+                    return false;
+                }
+            }
+            next = newestRevision(chunk) + 1;
+        }
+        return true;
+    }
+
+    /** Returns the revision of the newest change in a list that is not empty, or in a chunk. */
+    long newestRevision(int list) {
+        return isChunk(list)
+                ? ChangeWord.revision(allocator.buffer(list).getLong(SlabAllocator.offset(list) + WORD))
+                : newestRevision(child(list, children(list) - 1));
+    }
+
+    /** Returns the first chunk that has a change at or above a revision, or else the last one. */
+    int chunkFor(int list, long revision) {
+        return isChunk(list) ? list : chunkFor(child(list, childFor(list, revision)), revision);
+    }
+
+    boolean isChunk(int block) {
+        return getByte(block, HEIGHT) == 0;
+    }
+
+    // ---- writes
+
+    /** Adds a change that is newer than all others. */
+    int append(int list, long word, long address) {
+        int appended = list == 0 ? 0 : tryAppend(list, word, address);
+        if (appended != 0) {
+            return appended;
+        }
+        int chunk = newBlock(CHUNK_HEADER_BYTES, 0);
+        setHeader(chunk, 1, 0, new Change(word, address));
+        return appendChunk(list, chunk);
+    }
+
+    /** Returns 0 if the last chunk is full. */
+    private int tryAppend(int block, long word, long address) {
+        if (!isChunk(block)) {
+            int last = children(block) - 1;
+            int child = tryAppend(child(block, last), word, address);
+            return child == 0 ? 0 : setChild(block, last, child);
+        }
+        if (size(block) >= FULL_CHUNK_BYTES) {
+            return 0;
+        }
+        ChunkReader reader = reader(block);
+        Change older = reader.change();
+        Change newer = new Change(word, address);
+        int changes = getByte(block, CHANGES);
+        int stride = changes == 1 ? strideOf(newer, older) : reader.stride;
+        setHeader(block, changes + 1, stride, newer);
+        putDelta(newer, older, stride);
+        return splice(block, CHUNK_HEADER_BYTES, CHUNK_HEADER_BYTES);
+    }
+
+    /** Sets the address of the change at a revision, which the list must contain. */
+    int setAddress(int list, long revision, long address) {
+        return updatePath(
+                list, revision, block -> isChunk(block) ? setAddressInChunk(block, revision, address) : block);
+    }
+
+    private int setAddressInChunk(int chunk, long revision, long address) {
+        if (newestRevision(chunk) == revision) {
+            // Records move in revision order, so the others have moved already, and the stride may no longer suit them.
+            Change[] changes = decode(chunk, 0);
+            changes[0] = new Change(changes[0].word, address);
+            return encode(chunk, changes, changes.length);
+        }
+        ChunkReader reader = reader(chunk);
+        long newerWord;
+        long newerAddress;
+        int start;
+        do {
+            newerWord = reader.word;
+            newerAddress = reader.address;
+            start = reader.position;
+        } while (reader.next() && reader.revision() > revision);
+        Change moved = new Change(reader.word, address);
+        putDelta(new Change(newerWord, newerAddress), moved, reader.stride);
+        if (reader.next()) {
+            putDelta(moved, reader.change(), reader.stride);
+        }
+        int base = SlabAllocator.offset(chunk);
+        return splice(chunk, start - base, reader.position - base);
+    }
+
+    /** Removes the changes below a revision from the oldest chunk only, and reports their addresses, oldest first. */
+    int dropOldest(int list, long belowRevision, LongConsumer onDropped) {
+        int root =
+                updatePath(list, 0, block -> isChunk(block) ? dropFromChunk(block, belowRevision, onDropped) : block);
+        while (root != 0 && !isChunk(root) && children(root) == 1) {
+            int child = child(root, 0);
+            allocator.free(root);
+            root = child;
+        }
+        return root;
+    }
+
+    private int dropFromChunk(int chunk, long belowRevision, LongConsumer onDropped) {
+        Change[] changes = decode(chunk, 0);
+        int kept = changes.length;
+        while (kept > 0 && changes[kept - 1].revision() < belowRevision) {
+            onDropped.accept(changes[--kept].address);
+        }
+        if (kept == 0) {
+            allocator.free(chunk);
+            return 0;
+        }
+        return kept == changes.length ? chunk : encode(chunk, changes, kept);
+    }
+
+    /** {@linkplain SlabAllocator#defragment Defragments} the {@linkplain #chunkFor chunk for} a revision, and its ancestors. */
+    int defragment(int list, long revision) {
+        return updatePath(list, revision, allocator::defragment);
+    }
+
+    // ---- index snapshots
+
+    /** Returns the size of a chunk or node. */
+    int size(int block) {
+        return allocator.buffer(block).getShort(SlabAllocator.offset(block));
+    }
+
+    void writeChunk(int chunk, ByteBuffer target) {
+        int position = target.position();
+        target.put(position, allocator.buffer(chunk), SlabAllocator.offset(chunk), size(chunk));
+        target.position(position + size(chunk));
+    }
+
+    /**
+     * Appends a chunk that {@link #writeChunk} has written.
+     *
+     * @throws IllegalStateException if the chunk is malformed
+     */
+    int readChunk(int list, ByteBuffer source) {
+        int position = source.position();
+        int size = source.getShort(position);
+        if (size < CHUNK_HEADER_BYTES || source.get(position + HEIGHT) != 0) {
+            throw new IllegalStateException("not the copy of a chunk");
+        }
+        int chunk = allocator.allocate(size);
+        allocator.buffer(chunk).put(SlabAllocator.offset(chunk), source, position, size);
+        source.position(position + size);
+        return appendChunk(list, chunk);
+    }
+
+    // ---- nodes
+
+    /** Updates the blocks from the chunk for a revision up to the root. The update returns a new id, or 0 to remove one. */
+    private int updatePath(int block, long revision, IntUnaryOperator update) {
+        if (isChunk(block)) {
+            return update.applyAsInt(block);
+        }
+        int position = childFor(block, revision);
+        int child = updatePath(child(block, position), revision, update);
+        if (child != 0) {
+            return update.applyAsInt(setChild(block, position, child));
+        }
+        if (children(block) > 1) {
+            return update.applyAsInt(splice(block, childOffset(position), childOffset(position + 1)));
+        }
+        allocator.free(block);
+        return 0;
+    }
+
+    private int appendChunk(int list, int chunk) {
+        if (list == 0) {
+            return chunk;
+        }
+        int appended = tryAppendChunk(list, chunk);
+        return appended != 0 ? appended : tryAppendChunk(newParent(list), chunk);
+    }
+
+    /** Returns 0 if the tree cannot take the chunk without growing in height. */
+    private int tryAppendChunk(int block, int chunk) {
+        if (isChunk(block)) {
+            return 0;
+        }
+        int last = children(block) - 1;
+        int child = tryAppendChunk(child(block, last), chunk);
+        if (child != 0) {
+            return setChild(block, last, child);
+        }
+        if (children(block) == MAX_CHILDREN) {
+            return 0;
+        }
+        child = chunk;
+        while (getByte(child, HEIGHT) < getByte(block, HEIGHT) - 1) {
+            child = newParent(child);
+        }
+        pending.putInt(child);
+        return splice(block, size(block), size(block));
+    }
+
+    private int newParent(int child) {
+        return setChild(newBlock(childOffset(1), getByte(child, HEIGHT) + 1), 0, child);
+    }
+
+    /** Returns the position of the first child that has a change at or above a revision, or else of the last one. */
+    private int childFor(int node, long revision) {
         int low = 0;
-        int high = count(id);
+        int high = children(node) - 1;
         while (low < high) {
             int middle = (low + high) >>> 1;
-            if (ChangeWord.revision(slab.get(I64, pair(id, middle))) <= revision) {
+            if (newestRevision(child(node, middle)) < revision) {
                 low = middle + 1;
             } else {
                 high = middle;
             }
         }
-        return low - 1;
+        return low;
     }
 
-    /** Removes the oldest {@code dropped} changes and returns the list's new id, or 0 if it became empty. */
-    int dropFirst(int id, int dropped) {
-        if (dropped == 0) {
-            return id;
+    private int children(int node) {
+        return (size(node) - NODE_HEADER_BYTES) / Integer.BYTES;
+    }
+
+    private int child(int node, int position) {
+        return allocator.buffer(node).getInt(SlabAllocator.offset(node) + childOffset(position));
+    }
+
+    private int setChild(int node, int position, int child) {
+        allocator.buffer(node).putInt(SlabAllocator.offset(node) + childOffset(position), child);
+        return node;
+    }
+
+    private static int childOffset(int position) {
+        return NODE_HEADER_BYTES + position * Integer.BYTES;
+    }
+
+    // ---- chunks
+
+    /** Returns a chunk's changes at or above a revision, newest first. There must be one. */
+    private Change[] decode(int chunk, long fromRevision) {
+        Change[] changes = new Change[getByte(chunk, CHANGES)];
+        ChunkReader reader = reader(chunk);
+        int count = 0;
+        do {
+            changes[count++] = reader.change();
+        } while (reader.next() && reader.revision() >= fromRevision);
+        return count == changes.length ? changes : Arrays.copyOf(changes, count);
+    }
+
+    /** Replaces the content of a chunk with the first {@code count} changes. */
+    private int encode(int chunk, Change[] changes, int count) {
+        int stride = strideOf(changes);
+        setHeader(chunk, count, stride, changes[0]);
+        for (int i = 1; i < count; i++) {
+            putDelta(changes[i - 1], changes[i], stride);
         }
-        int remaining = count(id) - dropped;
-        if (remaining == 0) {
-            release(id);
-            return 0;
+        return splice(chunk, CHUNK_HEADER_BYTES, size(chunk));
+    }
+
+    /** Returns the mean bytes per revision between neighboring changes in the same file. They are given newest first. */
+    private static int strideOf(Change... changes) {
+        long bytes = 0;
+        long revisions = 0;
+        for (int i = 1; i < changes.length; i++) {
+            if (RecordAddress.fileId(changes[i - 1].address) == RecordAddress.fileId(changes[i].address)) {
+                bytes += changes[i - 1].address - changes[i].address;
+                revisions += changes[i - 1].revision() - changes[i].revision();
+            }
         }
-        int capacity = capacityFor(remaining);
-        if (capacity < capacity(id)) {
-            return move(id, dropped, capacity);
-        }
-        MemorySegment slab = slab(id);
-        MemorySegment.copy(slab, pair(id, dropped), slab, pair(id, 0), (long) remaining * PAIR_BYTES);
-        setCount(id, remaining);
-        return id;
+        return revisions == 0 ? 0 : (int) ((bytes + revisions / 2) / revisions);
     }
 
-    /** Copies a list without its oldest changes and returns the copy's id, or 0 if it would be empty. */
-    int copyWithoutFirst(int id, int dropped) {
-        int remaining = count(id) - dropped;
-        return remaining == 0 ? 0 : copy(id, dropped, capacityFor(remaining));
-    }
-
-    private int move(int id, int dropped, int capacity) {
-        int target = copy(id, dropped, capacity);
-        release(id);
-        return target;
-    }
-
-    private int copy(int id, int dropped, int capacity) {
-        int target = allocate(capacity);
-        int remaining = count(id) - dropped;
-        MemorySegment.copy(slab(id), pair(id, dropped), slab(target), pair(target, 0), (long) remaining * PAIR_BYTES);
-        setCount(target, remaining);
-        return target;
-    }
-
-    // ---- index snapshots
-
-    /** Writes the oldest changes of a list as a block of the smallest sufficient capacity. */
-    void copyTo(int id, int changes, ByteBuffer target) {
-        int capacity = capacityFor(changes);
-        target.putInt(changes).putInt(capacity);
-        for (int i = 0; i < changes; i++) {
-            target.putLong(word(id, i)).putLong(address(id, i));
-        }
-        for (int i = changes; i < capacity; i++) {
-            target.putLong(0).putLong(0);
+    private void putDelta(Change newer, Change older, int stride) {
+        long revisions = newer.revision() - older.revision();
+        boolean differs = ChangeWord.attributes(newer.word) != ChangeWord.attributes(older.word);
+        putVarint(revisions * 2 + (differs ? 1 : 0));
+        putVarint(CodedOutputStream.encodeZigZag64(newer.address - older.address - revisions * stride));
+        if (differs) {
+            pending.putShort(ChangeWord.attributes(older.word));
         }
     }
 
-    /**
-     * Loads consecutive blocks written by {@link #copyTo} in a single copy, since startup may load hundreds of
-     * thousands of lists.
-     *
-     * @param blocks the bytes from position to limit; must fit in a slab
-     * @return the id of the first list; see {@link #nextLoadedId} for the others
-     */
-    int copyFrom(ByteBuffer blocks, int count) {
-        int id = carve(blocks.remaining());
-        if (id >>> SLAB_BITS != loadSlab) {
-            loadSlab = id >>> SLAB_BITS;
-            loadBuffer = slab(id).asByteBuffer();
+    private void putVarint(long value) {
+        pending.position(Varint.write(pending, pending.position(), value));
+    }
+
+    private void setHeader(int chunk, int changes, int stride, Change newest) {
+        int base = SlabAllocator.offset(chunk);
+        allocator
+                .buffer(chunk)
+                .put(base + CHANGES, (byte) changes)
+                .putInt(base + STRIDE, stride)
+                .putLong(base + WORD, newest.word)
+                .putLong(base + ADDRESS, newest.address);
+    }
+
+    private ChunkReader reader(int chunk) {
+        return new ChunkReader(allocator.buffer(chunk), SlabAllocator.offset(chunk));
+    }
+
+    /** Moves through a chunk from its newest change to its oldest. */
+    private static final class ChunkReader {
+        private final ByteBuffer buffer;
+        private final int end;
+        final int stride;
+        int position;
+        long word;
+        long address;
+
+        ChunkReader(ByteBuffer buffer, int base) {
+            this.buffer = buffer;
+            end = base + buffer.getShort(base);
+            stride = buffer.getInt(base + STRIDE);
+            position = base + CHUNK_HEADER_BYTES;
+            word = buffer.getLong(base + WORD);
+            address = buffer.getLong(base + ADDRESS);
         }
-        loadBuffer.put((int) base(id), blocks, blocks.position(), blocks.remaining());
-        lists += count;
-        addUsedBytes(blocks.remaining());
-        return id;
-    }
 
-    /** Returns the size of the block that {@link #copyTo} writes for a number of changes. */
-    static int copyBytes(int changes) {
-        return HEADER_BYTES + capacityFor(changes) * PAIR_BYTES;
-    }
+        long revision() {
+            return ChangeWord.revision(word);
+        }
 
-    /** Returns the id of the list that was loaded directly after the given one. */
-    static int nextLoadedId(int id, int changes) {
-        return id + (copyBytes(changes) >>> UNIT_BITS);
+        Change change() {
+            return new Change(word, address);
+        }
+
+        /** Moves to the newest change at or below a revision; returns false if there is none. */
+        boolean seek(long maxRevision) {
+            while (revision() > maxRevision) {
+                if (!next()) {
+                    return false;
+                }
+            }
+            return true;
+        }
+
+        boolean next() {
+            if (position == end) {
+                return false;
+            }
+            long tag = readVarint();
+            long revisions = tag >>> 1;
+            word -= revisions;
+            address -= CodedInputStream.decodeZigZag64(readVarint()) + revisions * stride;
+            if ((tag & 1) != 0) {
+                word = ChangeWord.withAttributes(word, buffer.getShort(position));
+                position += Short.BYTES;
+            }
+            return true;
+        }
+
+        private long readVarint() {
+            long value = 0;
+            for (int shift = 0; ; shift += 7) {
+                byte next = buffer.get(position++);
+                value |= (next & 0x7fL) << shift;
+                if (next >= 0) {
+                    return value;
+                }
+            }
+        }
     }
 
     // ---- blocks
 
-    private int allocate(int capacity) {
-        int id;
-        if (capacity > MAX_SHARED_CAPACITY) {
-            SlabAllocator owner = new SlabAllocator(HEADER_BYTES + (long) capacity * PAIR_BYTES, Long.BYTES);
-            int slab = addSlab(owner);
-            dedicatedAllocators.put(slab, owner);
-            id = slab << SLAB_BITS;
-        } else {
-            int order = Integer.numberOfTrailingZeros(capacity);
-            id = freeLists[order];
-            if (id == 0) {
-                id = carve(HEADER_BYTES + capacity * PAIR_BYTES);
-            } else {
-                freeLists[order] = count(id);
-            }
-        }
-        setCount(id, 0);
-        slab(id).set(I32, base(id) + 4, capacity);
-        lists++;
-        addUsedBytes(HEADER_BYTES + (long) capacity * PAIR_BYTES);
-        return id;
+    private int newBlock(int size, int height) {
+        int block = allocator.allocate(size);
+        int base = SlabAllocator.offset(block);
+        allocator.buffer(block).putShort(base, (short) size).putShort(base + HEIGHT, (short) height);
+        return block;
     }
 
-    private int carve(int bytes) {
-        if (currentOffset + bytes > SLAB_BYTES) {
-            currentSlab = addSlab(allocator);
-            // Skip offset 0, because id 0 means "no list".
-            currentOffset = HEADER_BYTES;
-        }
-        int id = currentSlab << SLAB_BITS | currentOffset >>> UNIT_BITS;
-        currentOffset += bytes;
-        return id;
+    /** Replaces the bytes of a block in [from, to) with the {@link #pending} ones. */
+    private int splice(int block, int from, int to) {
+        int oldSize = size(block);
+        int inserted = pending.position();
+        int size = oldSize - (to - from) + inserted;
+        int target = size > oldSize ? allocator.resize(block, size) : block;
+        ByteBuffer buffer = allocator.buffer(target);
+        int base = SlabAllocator.offset(target);
+        buffer.put(base + from + inserted, buffer, base + to, oldSize - to)
+                .put(base + from, pending.array(), 0, inserted)
+                .putShort(base, (short) size);
+        pending.clear();
+        return size < oldSize ? allocator.resize(target, size) : target;
     }
 
-    /** Allocates a slab and returns its number. */
-    private int addSlab(SlabAllocator owner) {
-        if (freeSlabNumbers.isEmpty() && slabs.size() == MAX_SLABS) {
-            throw new OutOfMemoryError("more than " + MAX_SLABS + " slabs of " + SLAB_BYTES + " bytes");
-        }
-        MemorySegment slab = owner.next();
-        if (freeSlabNumbers.isEmpty()) {
-            slabs.add(slab);
-            return slabs.size() - 1;
-        }
-        int number = freeSlabNumbers.removeLast();
-        slabs.set(number, slab);
-        return number;
-    }
-
-    /** Frees a list. */
-    void release(int id) {
-        lists--;
-        int capacity = capacity(id);
-        addUsedBytes(-(HEADER_BYTES + (long) capacity * PAIR_BYTES));
-        if (capacity > MAX_SHARED_CAPACITY) {
-            int slab = id >>> SLAB_BITS;
-            slabs.set(slab, MemorySegment.NULL);
-            freeSlabNumbers.add(slab);
-            Objects.requireNonNull(dedicatedAllocators.remove(slab)).close();
-            return;
-        }
-        int order = Integer.numberOfTrailingZeros(capacity);
-        setCount(id, freeLists[order]);
-        freeLists[order] = id;
-    }
-
-    private static int capacityFor(int count) {
-        return count == 1 ? 1 : Integer.highestOneBit(count - 1) << 1;
-    }
-
-    private int capacity(int id) {
-        return slab(id).get(I32, base(id) + 4);
-    }
-
-    private void setCount(int id, int count) {
-        slab(id).set(I32, base(id), count);
-    }
-
-    private MemorySegment slab(int id) {
-        return slabs.get(id >>> SLAB_BITS);
-    }
-
-    private static long base(int id) {
-        return (long) (id & (1 << SLAB_BITS) - 1) << UNIT_BITS;
-    }
-
-    private static long pair(int id, int index) {
-        return base(id) + HEADER_BYTES + (long) index * PAIR_BYTES;
+    private int getByte(int block, int field) {
+        return Byte.toUnsignedInt(allocator.buffer(block).get(SlabAllocator.offset(block) + field));
     }
 }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.mvcc.index;
 
+import java.lang.foreign.MemorySegment;
 import java.util.List;
 import java.util.concurrent.locks.StampedLock;
 import org.jspecify.annotations.Nullable;
@@ -29,7 +30,7 @@ public final class KeyIndex implements AutoCloseable {
     public static final int SATURATED_VERSION = -1;
 
     /** The off-heap bytes that deleting a key without history adds, until it is compacted. */
-    public static final int DELETE_BYTES = KeyHistory.HEADER_BYTES + KeyHistory.PAIR_BYTES;
+    public static final int DELETE_BYTES = KeyHistory.CHUNK_HEADER_BYTES;
 
     /** A longer key is kept on the heap. */
     public static final int MAX_INLINE_KEY_BYTES = LeafPages.MAX_INLINE_KEY_BYTES;
@@ -40,16 +41,27 @@ public final class KeyIndex implements AutoCloseable {
     /** The same in a page that is about half full. */
     public static final int KEY_BYTES = 2 * MIN_KEY_BYTES;
 
-    /** The off-heap bytes of an older revision of a key. */
-    public static final int MIN_REVISION_BYTES = KeyHistory.PAIR_BYTES;
+    /** The off-heap bytes of an older revision of a key, if the key changes often. */
+    public static final int MIN_REVISION_BYTES = 3;
 
-    /** The off-heap bytes that a further revision of a key adds on average; see {@link #offHeapBytes}. */
-    public static final int REVISION_BYTES = 4 * MIN_REVISION_BYTES;
+    /** A generous estimate of the off-heap bytes that a further revision of a key adds. */
+    public static final int REVISION_BYTES = KeyHistory.CHUNK_HEADER_BYTES;
+
+    /** Writes should stop at this size. The index can address a third more. */
+    public static final long MAX_BYTES = 24L << 30;
+
+    /** Growing lists vacate blocks, so the writer defragments too: one step after this many writes. */
+    private static final int WRITES_PER_DEFRAGMENTATION_STEP = 16;
+
+    private static final int VISITS_PER_DEFRAGMENTATION_STEP = 256;
 
     private final StampedLock lock = new StampedLock();
-    private final LeafPages pages = new LeafPages();
+    private final SlabAllocator allocator = new SlabAllocator(lock.asWriteLock());
+    private final LeafPages pages = new LeafPages(allocator);
     private final LeafEditor editor = new LeafEditor(pages);
-    private final KeyHistory history = new KeyHistory();
+    private final KeyHistory history = new KeyHistory(allocator);
+    private final IndexDefragmenter defragmenter = newDefragmenter();
+    private long writes;
     private InnerNode root = new InnerNode(true);
     // The arguments and results of the last write, kept in fields to avoid allocation.
     private long newWord;
@@ -80,12 +92,34 @@ public final class KeyIndex implements AutoCloseable {
         return pages.longKeys().bytes();
     }
 
-    /**
-     * Returns an estimate of the off-heap memory that the current keys and revisions need. History counts twice,
-     * because a growing list vacates blocks that add up to its own size. Needs no lock.
-     */
+    /** Returns the off-heap memory that the index holds. Needs no lock. */
     public long offHeapBytes() {
-        return pages.usedBytes() + 2 * history.usedBytes();
+        return allocator.memoryBytes();
+    }
+
+    /** Frees some of the memory that a compaction has vacated, and returns whether more may be left. Acquires the lock itself. */
+    public boolean freeMemory(int maxSlabs) {
+        for (int i = 0; i < maxSlabs; i++) {
+            if (!allocator.freeEmptySlab()) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /**
+     * Moves the off-heap part of the index, and frees its memory. Reads may go on meanwhile, but changes may not. Acquires
+     * the lock itself.
+     *
+     * @param target at least {@link #offHeapBytes} that stay valid until the index is closed or moved again; null for
+     *     newly allocated memory
+     */
+    public void moveTo(@Nullable MemorySegment target) {
+        allocator.moveTo(target);
+    }
+
+    IndexDefragmenter newDefragmenter() {
+        return new IndexDefragmenter(allocator, pages, history);
     }
 
     LeafPages pages() {
@@ -113,8 +147,8 @@ public final class KeyIndex implements AutoCloseable {
     public void close() {
         long stamp = lock.writeLock();
         try {
-            pages.close();
-            history.close();
+            allocator.close();
+            pages.longKeys().clear(); // cached changes may still refer to the index of a replaced state
         } finally {
             lock.unlockWrite(stamp);
         }
@@ -172,6 +206,9 @@ public final class KeyIndex implements AutoCloseable {
     }
 
     private void write(byte[] key, long word, long address) {
+        if (++writes % WRITES_PER_DEFRAGMENTATION_STEP == 0) {
+            defragmenter.step(root, VISITS_PER_DEFRAGMENTATION_STEP);
+        }
         newWord = word;
         newAddress = address;
         write(root, key, true);
@@ -308,9 +345,8 @@ public final class KeyIndex implements AutoCloseable {
         if (ChangeWord.revision(word) <= revision) {
             return word;
         }
-        int list = pages.history(page, slot);
-        int index = history.floor(list, revision);
-        return index < 0 ? 0 : history.word(list, index);
+        KeyHistory.Change older = history.floor(pages.history(page, slot), revision);
+        return older == null ? 0 : older.word();
     }
 
     /** Returns the address of an entry's record at a revision, or 0 if the key does not exist at that revision. */
@@ -319,9 +355,8 @@ public final class KeyIndex implements AutoCloseable {
         if (ChangeWord.revision(word) <= revision) {
             return ChangeWord.isTombstone(word) ? 0 : pages.address(page, slot);
         }
-        int list = pages.history(page, slot);
-        int index = history.floor(list, revision);
-        return index < 0 || ChangeWord.isTombstone(history.word(list, index)) ? 0 : history.address(list, index);
+        KeyHistory.Change older = history.floor(pages.history(page, slot), revision);
+        return older == null || ChangeWord.isTombstone(older.word()) ? 0 : older.address();
     }
 
     /** Returns the body length of the record at {@link #addressAt}, or 0 if it is unknown. */
@@ -352,11 +387,13 @@ public final class KeyIndex implements AutoCloseable {
 
     private boolean updateOlderAddress(int page, int slot, long revision, long address) {
         int list = pages.history(page, slot);
-        int index = history.floor(list, revision);
-        if (index < 0 || ChangeWord.revision(history.word(list, index)) != revision) {
+        KeyHistory.Change older = history.floor(list, revision);
+        if (older == null || older.revision() != revision) {
             return false;
         }
-        history.setAddress(list, index, address);
+        if (older.address() != address) {
+            pages.setHistory(page, slot, history.setAddress(list, revision, address));
+        }
         return true;
     }
 
@@ -381,12 +418,12 @@ public final class KeyIndex implements AutoCloseable {
             return true;
         }
         int list = pages.history(page, slot);
-        int index = history.floor(list, revision);
-        if (index < 0 || history.address(list, index) != oldAddress) {
+        KeyHistory.Change older = history.floor(list, revision);
+        if (older == null || older.address() != oldAddress) {
             return false;
         }
         if (newAddress != oldAddress) {
-            history.setAddress(list, index, newAddress);
+            pages.setHistory(page, slot, history.setAddress(list, older.revision(), newAddress));
         }
         return true;
     }

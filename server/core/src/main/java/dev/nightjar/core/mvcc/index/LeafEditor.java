@@ -12,7 +12,7 @@ import java.util.Arrays;
  */
 final class LeafEditor {
 
-    static final int NO_PAGE = -1;
+    static final int NO_PAGE = 0;
 
     /** A page that would have less free space after a rewrite is split instead, to avoid repeated rewrites. */
     private static final int MIN_SLACK_BYTES = 512;
@@ -22,7 +22,7 @@ final class LeafEditor {
     private static final int INITIAL_KEYS = 256;
 
     private final LeafPages pages;
-    /** Holds the old content of a page during a rewrite. */
+    /** Holds the old content of a page during a rewrite. It is in the lowest slab, and so need never move. */
     private final int scratch;
 
     private byte[][] keys = new byte[INITIAL_KEYS][];
@@ -76,7 +76,7 @@ final class LeafEditor {
 
     /** Moves all slots of {@code right} into its left sibling and returns true, or returns false if they do not fit. */
     boolean merge(int left, int right) {
-        if (pages.usedBytes(left) + pages.usedBytes(right) > 2 * LeafPages.PAGE_BYTES - MERGE_SLACK_BYTES) {
+        if (pages.usedBytes(left) + pages.usedBytes(right) > LeafPages.PAGE_BYTES - MERGE_SLACK_BYTES) {
             return false;
         }
         count = 0;

@@ -5,7 +5,6 @@
 package dev.nightjar.core.mvcc.index;
 
 import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -28,7 +27,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * comparisons; the rest of the suffix is in the page's heap. A key longer than {@link #MAX_INLINE_KEY_BYTES} is stored
  * in {@link LongKeys}, and its heap entry is its id there.
  */
-final class LeafPages implements AutoCloseable {
+final class LeafPages {
 
     static final int PAGE_BYTES = 4096;
     static final int HEADER_BYTES = 16;
@@ -38,9 +37,6 @@ final class LeafPages implements AutoCloseable {
 
     static final int HEAD_BYTES = 4;
     static final int LONG_KEY = 0xffff;
-
-    /** Small, because even an empty index allocates one slab. */
-    private static final int PAGES_PER_SLAB = 64;
 
     // Offsets of the header fields.
     private static final int SLOT_COUNT = 0;
@@ -59,53 +55,24 @@ final class LeafPages implements AutoCloseable {
     private static final int CREATE_REVISION = 24;
     private static final int ADDRESS = 32;
 
-    private final SlabAllocator allocator = new SlabAllocator((long) PAGES_PER_SLAB * PAGE_BYTES, PAGE_BYTES);
+    private final SlabAllocator allocator;
     private final LongKeys longKeys = new LongKeys();
-    private ByteBuffer[] slabs = new ByteBuffer[0];
-    private int[] free = new int[16];
-    private int freeCount;
-    private int allocated;
-    private volatile int usedPages;
+
+    LeafPages(SlabAllocator allocator) {
+        this.allocator = allocator;
+    }
 
     // ---- pages
 
     /** Allocates an empty page. */
     int allocate() {
-        int page;
-        if (freeCount > 0) {
-            page = free[--freeCount];
-        } else {
-            if (allocated == slabs.length * PAGES_PER_SLAB) {
-                slabs = Arrays.copyOf(slabs, slabs.length + 1);
-                slabs[slabs.length - 1] = allocator.next().asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
-            }
-            page = allocated++;
-        }
-        usedPages = allocated - freeCount;
+        int page = allocator.allocate(PAGE_BYTES);
         clear(page);
         return page;
     }
 
     void free(int page) {
-        if (freeCount == free.length) {
-            free = Arrays.copyOf(free, 2 * free.length);
-        }
-        free[freeCount++] = page;
-        usedPages = allocated - freeCount;
-    }
-
-    /** Returns the size of the pages in use. Needs no lock. */
-    long usedBytes() {
-        return (long) usedPages * PAGE_BYTES;
-    }
-
-    /** Returns the off-heap bytes allocated. */
-    long memoryBytes() {
-        return (long) slabs.length * PAGES_PER_SLAB * PAGE_BYTES;
-    }
-
-    SlabAllocator allocator() {
-        return allocator;
+        allocator.free(page);
     }
 
     LongKeys longKeys() {
@@ -121,17 +88,11 @@ final class LeafPages implements AutoCloseable {
     }
 
     ByteBuffer slab(int page) {
-        return slabs[page / PAGES_PER_SLAB];
+        return allocator.buffer(page);
     }
 
     static int base(int page) {
-        return page % PAGES_PER_SLAB * PAGE_BYTES;
-    }
-
-    @Override
-    public void close() {
-        allocator.close();
-        longKeys.clear(); // cached changes may still refer to the index of a replaced state
+        return SlabAllocator.offset(page);
     }
 
     // ---- page header
@@ -475,7 +436,7 @@ final class LeafPages implements AutoCloseable {
             return keys.size() - free.size();
         }
 
-        private void clear() {
+        void clear() {
             keys.clear();
             free.clear();
             bytes.set(0);

@@ -4,82 +4,271 @@
  */
 package dev.nightjar.core.mvcc.index;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
-import java.util.Queue;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.Executor;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Allocates off-heap slabs of one size. Used by the thread that modifies the index. Page faults dominate the time
- * to load a snapshot, so a background thread can preallocate slabs during the load.
+ * The off-heap memory of an index. Guarded by the index's lock, unless a method states otherwise.
+ *
+ * <p>Memory comes in slabs. Each is divided into blocks of one size class, and can serve another class once it is empty.
+ * A block's id encodes its slab and offset, and is never 0. New blocks go to the lowest slab that has space, so {@linkplain
+ * #defragment moving} each block once leaves at most one partly used slab in each class.
  */
 final class SlabAllocator implements AutoCloseable {
+    static final int SLAB_BYTES = 128 << 10;
 
-    /** Slabs that are left over after a load are used by later inserts. */
-    static final int MAX_PREALLOCATED = 4;
+    private static final int[] BLOCK_SIZES = {
+        24, 32, 48, 64, 96, 128, 160, 192, 256, 320, 384, 448, 512, 576, 768, 1024, 2048, 4096, 8192
+    };
 
-    private final Arena arena = Arena.ofShared();
-    private final long slabBytes;
-    private final long alignment;
-    private final Queue<MemorySegment> preallocated = new ConcurrentLinkedQueue<>();
-    /** Null unless preallocation is enabled. */
-    private volatile @Nullable Executor preallocator;
+    /** Ids encode offsets in this unit. */
+    private static final int UNIT_BYTES = 8;
 
-    @GuardedBy("this")
-    private boolean closed;
+    private static final int OFFSET_BITS = Integer.numberOfTrailingZeros(SLAB_BYTES / UNIT_BYTES);
+    private static final int MAX_SLABS = 1 << (Integer.SIZE - OFFSET_BITS);
+    private static final int CACHE_LINE_BYTES = 64;
 
-    SlabAllocator(long slabBytes, long alignment) {
-        this.slabBytes = slabBytes;
-        this.alignment = alignment;
+    /** Defragmenting is worthwhile if it empties more than this fraction (1/n) of the slabs. */
+    private static final int FRAGMENTATION_DIVISOR = 32;
+
+    private static final ByteBuffer NO_MEMORY = ByteBuffer.allocate(0);
+
+    private static final class SizeClass {
+        final int blockBytes;
+        final int blocksPerSlab;
+        final BitSet slabsWithSpace = new BitSet();
+        long freeBlocks;
+
+        SizeClass(int blockBytes) {
+            this.blockBytes = blockBytes;
+            this.blocksPerSlab = SLAB_BYTES / blockBytes;
+        }
     }
 
-    /** Returns a zeroed slab that is valid until the allocator is closed. */
-    MemorySegment next() {
-        MemorySegment slab = preallocated.poll();
-        Executor executor = preallocator;
-        if (executor != null) {
-            executor.execute(this::preallocate);
+    private static final class Slab {
+        ByteBuffer buffer = NO_MEMORY;
+
+        /** Null if the slab has no memory of its own. */
+        @Nullable
+        Arena arena;
+
+        int sizeClass;
+        int usedBlocks;
+
+        /** The head of the free list, or 0 if the blocks in use have no gaps. A free block holds the id of the next. */
+        int freeBlock;
+
+        /** Returns the previous arena. */
+        @Nullable
+        Arena setMemory(ByteBuffer newBuffer, @Nullable Arena newArena) {
+            Arena previous = arena;
+            buffer = newBuffer;
+            arena = newArena;
+            return previous;
         }
-        return slab == null ? allocate() : slab;
+    }
+
+    private final Lock writeLock;
+    private final SizeClass[] sizeClasses = new SizeClass[BLOCK_SIZES.length];
+    private final BitSet allocatedSlabs = new BitSet();
+    private final BitSet emptySlabs = new BitSet();
+    private Slab[] slabs = new Slab[0];
+    private volatile int slabCount;
+
+    SlabAllocator(Lock writeLock) {
+        this.writeLock = writeLock;
+        for (int i = 0; i < sizeClasses.length; i++) {
+            sizeClasses[i] = new SizeClass(BLOCK_SIZES[i]);
+        }
+    }
+
+    /** Returns the size of all slabs. Needs no lock. */
+    long memoryBytes() {
+        return (long) slabCount * SLAB_BYTES;
+    }
+
+    // ---- blocks
+
+    /** Returns the little-endian buffer that holds a block. */
+    ByteBuffer buffer(int block) {
+        return slabs[block >>> OFFSET_BITS].buffer;
+    }
+
+    /** Returns where a block starts in its buffer. */
+    static int offset(int block) {
+        return (block & ((1 << OFFSET_BITS) - 1)) * UNIT_BYTES;
+    }
+
+    /** Returns a block of at least the given size, which is at most 8 KiB. Its content is undefined. */
+    int allocate(int bytes) {
+        int classNumber = classOf(bytes);
+        SizeClass sizeClass = sizeClasses[classNumber];
+        int number = sizeClass.slabsWithSpace.nextSetBit(0);
+        if (number < 0) {
+            number = takeEmptySlab();
+            slabs[number].sizeClass = classNumber;
+            sizeClass.slabsWithSpace.set(number);
+            sizeClass.freeBlocks += sizeClass.blocksPerSlab;
+        }
+        Slab slab = slabs[number];
+        int block = slab.freeBlock;
+        if (block == 0) {
+            block = (number << OFFSET_BITS) | (slab.usedBlocks * sizeClass.blockBytes / UNIT_BYTES);
+        } else {
+            slab.freeBlock = slab.buffer.getInt(offset(block));
+        }
+        sizeClass.freeBlocks--;
+        if (++slab.usedBlocks == sizeClass.blocksPerSlab) {
+            sizeClass.slabsWithSpace.clear(number);
+        }
+        return block;
+    }
+
+    void free(int block) {
+        int number = block >>> OFFSET_BITS;
+        Slab slab = slabs[number];
+        SizeClass sizeClass = sizeClasses[slab.sizeClass];
+        sizeClass.freeBlocks++;
+        if (--slab.usedBlocks == 0) {
+            slab.freeBlock = 0;
+            sizeClass.freeBlocks -= sizeClass.blocksPerSlab;
+            sizeClass.slabsWithSpace.clear(number);
+            emptySlabs.set(number);
+        } else {
+            slab.buffer.putInt(offset(block), slab.freeBlock);
+            slab.freeBlock = block;
+            sizeClass.slabsWithSpace.set(number);
+        }
+    }
+
+    /** Like C's {@code realloc}: moves a block if the new size belongs to another class, and returns its id. */
+    int resize(int block, int bytes) {
+        return classOf(bytes) == slabs[block >>> OFFSET_BITS].sizeClass ? block : move(block, bytes);
+    }
+
+    /** Moves a block to a lower slab if that helps to empty one, and returns its id. */
+    int defragment(int block) {
+        int number = block >>> OFFSET_BITS;
+        SizeClass sizeClass = sizeClasses[slabs[number].sizeClass];
+        return sizeClass.freeBlocks >= sizeClass.blocksPerSlab && sizeClass.slabsWithSpace.nextSetBit(0) < number
+                ? move(block, sizeClass.blockBytes)
+                : block;
+    }
+
+    boolean isFragmented() {
+        long spareSlabs = 0;
+        for (SizeClass sizeClass : sizeClasses) {
+            spareSlabs += sizeClass.freeBlocks / sizeClass.blocksPerSlab;
+        }
+        return spareSlabs > 0 && spareSlabs * FRAGMENTATION_DIVISOR > slabCount - emptySlabs.cardinality();
+    }
+
+    private int move(int block, int bytes) {
+        int target = allocate(bytes);
+        int length = Math.min(bytes, BLOCK_SIZES[slabs[block >>> OFFSET_BITS].sizeClass]);
+        buffer(target).put(offset(target), buffer(block), offset(block), length);
+        free(block);
+        return target;
+    }
+
+    private static int classOf(int bytes) {
+        int found = Arrays.binarySearch(BLOCK_SIZES, bytes);
+        return found < 0 ? -1 - found : found;
+    }
+
+    // ---- slabs
+
+    private int takeEmptySlab() {
+        int number = emptySlabs.nextSetBit(0);
+        if (number >= 0) {
+            emptySlabs.clear(number);
+            return number;
+        }
+        number = allocatedSlabs.nextClearBit(1);
+        if (number == MAX_SLABS) {
+            throw new OutOfMemoryError("more than " + MAX_SLABS + " slabs of " + SLAB_BYTES + " bytes");
+        }
+        if (number >= slabs.length) {
+            slabs = Arrays.copyOf(slabs, 2 * number);
+        }
+        Arena arena = Arena.ofShared();
+        slabs[number] = new Slab();
+        slabs[number].setMemory(bufferOf(arena.allocate(SLAB_BYTES, CACHE_LINE_BYTES)), arena);
+        allocatedSlabs.set(number);
+        slabCount = allocatedSlabs.cardinality();
+        return number;
     }
 
     /**
-     * Preallocates slabs until {@link #stopPreallocation} is called.
-     *
-     * @param executor may run tasks late or not at all
+     * Frees an empty slab, or returns false if there is none. Acquires the write lock itself, and releases it before it
+     * closes the arena, which waits for all threads of the JVM.
      */
-    void startPreallocation(Executor executor) {
-        preallocator = executor;
-        for (int i = 0; i < MAX_PREALLOCATED; i++) {
-            executor.execute(this::preallocate);
+    boolean freeEmptySlab() {
+        Arena arena;
+        writeLock.lock();
+        try {
+            int number = emptySlabs.length() - 1;
+            if (number < 0) {
+                return false;
+            }
+            emptySlabs.clear(number);
+            allocatedSlabs.clear(number);
+            slabCount = allocatedSlabs.cardinality();
+            arena = slabs[number].setMemory(NO_MEMORY, null);
+        } finally {
+            writeLock.unlock();
+        }
+        closeArena(arena);
+        return true;
+    }
+
+    /** See {@link KeyIndex#moveTo}. */
+    void moveTo(@Nullable MemorySegment target) {
+        long offset = 0;
+        for (int number : allocatedSlabs.stream().toArray()) {
+            Arena arena = null;
+            MemorySegment memory;
+            if (target == null) {
+                arena = Arena.ofShared();
+                memory = arena.allocate(SLAB_BYTES, CACHE_LINE_BYTES);
+            } else {
+                memory = target.asSlice(offset, SLAB_BYTES);
+                offset += SLAB_BYTES;
+            }
+            ByteBuffer copy = bufferOf(memory).put(0, slabs[number].buffer, 0, SLAB_BYTES);
+            Arena previous;
+            writeLock.lock();
+            try {
+                previous = slabs[number].setMemory(copy, arena);
+            } finally {
+                writeLock.unlock();
+            }
+            closeArena(previous);
         }
     }
 
-    void stopPreallocation() {
-        preallocator = null;
+    private static ByteBuffer bufferOf(MemorySegment memory) {
+        return memory.asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
     }
 
-    int preallocatedCount() {
-        return preallocated.size();
-    }
-
-    /** Runs on the executor, possibly after preallocation has stopped. */
-    private synchronized void preallocate() {
-        if (preallocator != null && !closed && preallocated.size() < MAX_PREALLOCATED) {
-            preallocated.add(allocate());
+    private static void closeArena(@Nullable Arena arena) {
+        if (arena != null) {
+            arena.close();
         }
     }
 
-    private MemorySegment allocate() {
-        return arena.allocate(slabBytes, alignment);
-    }
-
+    /** Frees all slabs. Using a block then throws an {@link IllegalStateException}. */
     @Override
-    public synchronized void close() {
-        closed = true;
-        arena.close();
+    public void close() {
+        allocatedSlabs.stream().forEach(number -> closeArena(slabs[number].arena));
+        allocatedSlabs.clear();
+        emptySlabs.clear();
+        slabCount = 0;
     }
 }

@@ -27,7 +27,7 @@ record OfflineIndex(KeyIndex index, Rows rows) implements AutoCloseable {
      */
     static OfflineIndex load(ReadOnlyLog log, @Nullable IndexSnapshotReader snapshot) throws IOException {
         Rows rows = new Rows();
-        KeyIndex index = snapshot == null ? new KeyIndex() : IndexSnapshot.load(snapshot, rows, _ -> {});
+        KeyIndex index = snapshot == null ? new KeyIndex() : IndexSnapshot.load(snapshot, rows);
         OfflineIndex loaded = new OfflineIndex(index, rows);
         boolean complete = false;
         try {

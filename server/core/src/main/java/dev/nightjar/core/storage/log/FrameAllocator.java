@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -43,6 +44,13 @@ final class FrameAllocator implements Frame.Allocator {
 
     @Override
     public MemorySegment allocate(Arena arena, long bytes) {
+        MemorySegment fileBacked = allocateFileBacked(arena, bytes);
+        return fileBacked == null ? arena.allocate(bytes) : fileBacked;
+    }
+
+    /** Returns null if the buffer is small, or the disk cannot take it. */
+    @Nullable
+    MemorySegment allocateFileBacked(Arena arena, long bytes) {
         if (bytes > maxNativeBytes && files.usableBytes(directory) / FREE_SPACE_FACTOR >= bytes) {
             try {
                 return files.allocateFileBacked(file, bytes, arena);
@@ -50,9 +58,9 @@ final class FrameAllocator implements Frame.Allocator {
                 LOG.atWarn()
                         .addKeyValue("bytes", bytes)
                         .addKeyValue("error", e.toString())
-                        .log("cannot buffer a large write in a temporary file; using memory");
+                        .log("cannot back a large buffer with a temporary file; using memory");
             }
         }
-        return arena.allocate(bytes);
+        return null;
     }
 }

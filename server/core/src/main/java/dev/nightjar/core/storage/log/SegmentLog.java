@@ -22,6 +22,8 @@ import dev.nightjar.core.storage.segment.SegmentHeader;
 import dev.nightjar.core.storage.segment.SegmentSet;
 import dev.nightjar.core.storage.segment.SegmentTable;
 import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
@@ -98,7 +100,7 @@ public final class SegmentLog implements RecordStore {
      * @param segmentBytes target segment size, normally {@link #SEGMENT_BYTES}
      * @param newStoreId random ID to use if the log has to be created
      * @param background runs fsyncs, unmapping and parallel recovery scans
-     * @param nativeFrameBytes a larger frame is backed by a temporary file
+     * @param nativeFrameBytes a larger frame or replaced index is backed by a temporary file
      */
     public record Options(
             FileSystem files,
@@ -501,6 +503,12 @@ public final class SegmentLog implements RecordStore {
         if (!tail.segment().isEmpty()) {
             rollAndSync();
         }
+    }
+
+    @Override
+    public @Nullable MemorySegment allocateFileBacked(Arena arena, long bytes) {
+        return new FrameAllocator(options.files, options.directory, "spill.tmp", options.nativeFrameBytes)
+                .allocateFileBacked(arena, bytes);
     }
 
     @Override

@@ -26,6 +26,7 @@ import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.StoreTestUtil;
 import dev.nightjar.core.mvcc.WriteTxn;
+import dev.nightjar.core.mvcc.rows.Rows;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.IndexSnapshotReader;
 import dev.nightjar.core.storage.IndexSnapshotWriter;
@@ -33,9 +34,11 @@ import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -174,7 +177,7 @@ class IndexSnapshotTest {
 
     @Test
     void long_histories_and_long_keys_are_restored() throws IOException {
-        int changes = 2 * IndexSnapshot.CHUNK_PAIRS + IndexSnapshot.INLINE_PAIRS + 5;
+        int changes = 4000;
         String longKey = "k".repeat(5000);
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             for (int i = 0; i < changes; i++) {
@@ -184,11 +187,73 @@ class IndexSnapshotTest {
             writeSnapshot(store);
         }
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
-            for (int i : new int[] {0, 1, IndexSnapshot.INLINE_PAIRS, IndexSnapshot.CHUNK_PAIRS + 20, changes - 1}) {
+            for (int i : new int[] {0, 1, 16, 2000, changes - 1}) {
                 assertThat(range(store, RangeQuery.of(bytes("hot")).atRevision(2 + i)))
                         .containsExactly("hot=v" + i);
             }
             assertThat(range(store, RangeQuery.of(bytes(longKey)))).hasSize(1);
+        }
+    }
+
+    @Test
+    void history_that_grows_during_a_snapshot_is_saved_as_of_its_page() throws IOException {
+        int changes = 300_000;
+        try (KeyIndex index = new KeyIndex();
+                SegmentLog log = log(files, "/store")) {
+            log.replay((_, _) -> {});
+            Random addresses = new Random(1); // so that the history takes several steps
+            long revision = 0;
+            while (revision < changes) {
+                index.put(bytes("k" + revision % 2), ++revision, addresses.nextLong());
+            }
+            var writer = new IndexSnapshot.Writer(log.beginIndexSnapshot(-1), index, new Rows(), new Frames(0, 0));
+            while (writer.step()) {
+                for (int i = 0; i < 1000; i++) {
+                    index.put(bytes("k" + revision % 2), ++revision, 1);
+                }
+            }
+        }
+        try (SegmentLog log = log(files, "/store");
+                KeyIndex index = IndexSnapshot.load(snapshot(log), new Rows())) {
+            Random addresses = new Random(1);
+            for (int i = 0; i < changes; i++) {
+                assertThat(index.find(bytes("k" + i % 2), i + 1L)).isEqualTo(addresses.nextLong());
+            }
+            assertThat(index.history().newestRevision(index.historyOf(bytes("k1"))))
+                    .isEqualTo(changes - 2L);
+        }
+    }
+
+    private record Frames(long framesStarted, long framesWritten) implements IndexSnapshot.FrameCounter {}
+
+    @Test
+    void histories_of_release_0_3_are_loaded() throws IOException {
+        try (KeyIndex index = new KeyIndex();
+                SegmentLog log = log(files, "/store")) {
+            log.replay((_, _) -> {});
+            index.put(bytes("k"), 5, 50);
+            ByteBuffer chunk = ByteBuffer.allocate(1000).order(ByteOrder.LITTLE_ENDIAN);
+            index.pages().copyTo(index.root().pages[0], chunk.putInt(0));
+            chunk.put(new byte[] {1, 0, 3}).putInt(3).putInt(4); // one list, in slot 0, with 3 of 4 pairs
+            LongStream.of(1, 10, 2, 20, 3, 30, 0, 0).forEach(chunk::putLong);
+            IndexSnapshotWriter writer = log.beginIndexSnapshot(-1);
+            writer.write(1, chunk.put((byte) 0).flip());
+            writer.write(
+                    2,
+                    chunk.clear()
+                            .putInt(1)
+                            .put(bytes("k"))
+                            .putInt(1)
+                            .putLong(4)
+                            .putLong(40)
+                            .flip());
+            writer.finish();
+        }
+        try (SegmentLog log = log(files, "/store");
+                KeyIndex index = IndexSnapshot.load(snapshot(log), new Rows())) {
+            for (long revision = 0; revision <= 5; revision++) {
+                assertThat(index.find(bytes("k"), revision)).isEqualTo(10 * revision);
+            }
         }
     }
 

@@ -6,144 +6,131 @@ package dev.nightjar.core.mvcc.index;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.core.mvcc.index.KeyHistory.Change;
+import dev.nightjar.core.storage.RecordAddress;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
+import java.util.TreeMap;
+import java.util.concurrent.locks.ReentrantLock;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class KeyHistoryTest {
 
-    private final long seed = Long.getLong("nightjar.seed", 1);
-    private final Random random = new Random(seed);
-    private final KeyHistory history = new KeyHistory();
+    private final Random random = new Random(Long.getLong("nightjar.seed", 1));
+    private final SlabAllocator allocator = new SlabAllocator(new ReentrantLock());
+    private final KeyHistory history = new KeyHistory(allocator);
 
     @AfterEach
     void close() {
-        history.close();
+        allocator.close();
     }
 
-    /** A list's id and expected content. */
-    private static final class Expected {
-        int id;
-        final List<Long> revisions = new ArrayList<>();
-    }
-
-    private static long addressOf(long revision) {
-        return ~revision;
-    }
-
-    private void push(Expected list, long revision) {
-        list.id = history.append(list.id, ChangeWord.put(revision, false), addressOf(revision));
-        list.revisions.add(revision);
-    }
-
-    private void drop(Expected list, int dropped) {
-        list.id = history.dropFirst(list.id, dropped);
-        list.revisions.subList(0, dropped).clear();
-    }
-
-    private void check(Expected list) {
-        assertThat(list.id == 0).as("seed %d", seed).isEqualTo(list.revisions.isEmpty());
-        if (list.id == 0) {
-            return;
+    @ParameterizedTest
+    @CsvSource({"300, 20", "20, 2000", "1, 40000"})
+    void lists_match_a_model(int count, int operationsPerDrop) {
+        List<Model> lists = new ArrayList<>();
+        for (int i = 0; i < count; i++) {
+            lists.add(new Model());
         }
-        assertThat(history.count(list.id)).as("seed %d", seed).isEqualTo(list.revisions.size());
-        for (int i = 0; i < list.revisions.size(); i++) {
-            long revision = list.revisions.get(i);
-            assertThat(ChangeWord.revision(history.word(list.id, i)))
-                    .as("seed %d", seed)
-                    .isEqualTo(revision);
-            assertThat(history.address(list.id, i)).as("seed %d", seed).isEqualTo(addressOf(revision));
-        }
-        int at = random.nextInt(list.revisions.size());
-        assertThat(history.floor(list.id, list.revisions.get(at)))
-                .as("seed %d", seed)
-                .isEqualTo(at);
-        assertThat(history.floor(list.id, list.revisions.get(at) - 1))
-                .as("seed %d", seed)
-                .isEqualTo(at - 1);
-    }
-
-    @Test
-    void lists_match_a_model_under_random_appends_and_drops() {
-        List<Expected> lists = new ArrayList<>();
-        long revision = 1;
-        for (int i = 0; i < 300; i++) {
-            lists.add(new Expected());
-        }
-        for (int round = 0; round < 30_000; round++) {
-            Expected list = lists.get((int) (lists.size() * Math.pow(random.nextDouble(), 3)));
-            if (list.id != 0 && random.nextInt(20) == 0) {
-                drop(list, random.nextInt(list.revisions.size() + 1));
+        long revision = 0;
+        for (int i = 1; i <= 100_000; i++) {
+            Model list = lists.get((int) (count * Math.pow(random.nextDouble(), 3)));
+            if (list.id == 0 || random.nextInt(4) > 0) {
+                revision += 1 + random.nextInt(1 << random.nextInt(20));
+                list.append(randomWord(revision), RecordAddress.of(1 + i / 5000, i % 5000 * 100L));
             } else {
-                push(list, ++revision);
+                list.setAddress(list.changes.floorKey(list.anyRevision()), random.nextLong() >> random.nextInt(64));
+            }
+            list.id = history.defragment(list.id, list.anyRevision());
+            if (i % operationsPerDrop == 0) {
+                list.check();
+                list.dropBelow(list.anyRevision());
             }
         }
-        lists.forEach(this::check);
-        assertThat(history.size())
-                .isEqualTo(lists.stream().filter(l -> l.id != 0).count());
-        for (Expected list : lists) {
-            if (list.id != 0) {
-                drop(list, list.revisions.size());
-            }
+        for (Model list : lists) {
+            list.check();
+            list.dropBelow(Long.MAX_VALUE);
+            assertThat(list.id).isZero();
         }
-        assertThat(history.size()).isZero();
+        while (allocator.memoryBytes() > 0) {
+            assertThat(allocator.freeEmptySlab()).as("no block has leaked").isTrue();
+        }
     }
 
     @Test
-    void dedicated_slab_is_freed_when_its_list_shrinks() {
-        Expected other = new Expected();
-        push(other, 1);
-        Expected list = new Expected();
-        for (int i = 0; i < 3 * KeyHistory.MAX_SHARED_CAPACITY; i++) {
-            push(list, 2 + i);
+    void densest_chunks_take_the_longest_deltas() {
+        Model list = new Model();
+        for (long revision = 1; revision <= 1000; revision++) {
+            list.append(revision, revision);
         }
-        check(list);
-        long dedicatedBytes = 4L * KeyHistory.MAX_SHARED_CAPACITY * KeyHistory.PAIR_BYTES + KeyHistory.HEADER_BYTES;
-        long totalBytes = history.memoryBytes();
-        assertThat(totalBytes).isGreaterThan(dedicatedBytes);
-
-        drop(list, 3 * KeyHistory.MAX_SHARED_CAPACITY - 3);
-        check(list);
-        check(other);
-        assertThat(history.memoryBytes()).isEqualTo(totalBytes - dedicatedBytes);
+        for (long revision = 1; revision <= 1000; revision++) {
+            list.setAddress(revision, random.nextLong());
+        }
+        list.check();
     }
 
-    @Test
-    void freed_blocks_are_reused() {
-        List<Expected> lists = new ArrayList<>();
-        for (int i = 0; i < 50_000; i++) {
-            lists.add(new Expected());
-            push(lists.get(i), i + 1);
-        }
-        long allocated = history.memoryBytes();
-        // One header and one pair per list, with no waste within slabs.
-        assertThat(allocated).isLessThan(50_000 * 25 + KeyHistory.SLAB_BYTES);
-        for (int round = 0; round < 10; round++) {
-            for (Expected list : lists) {
-                drop(list, 1);
-            }
-            for (Expected list : lists) {
-                push(list, 100_000 + round);
-            }
-        }
-        lists.forEach(this::check);
-        assertThat(history.memoryBytes()).isEqualTo(allocated);
+    private long randomWord(long revision) {
+        return switch (random.nextInt(10)) {
+            case 0 -> ChangeWord.tombstone(revision);
+            case 1 -> ChangeWord.withLength(ChangeWord.put(revision, true), random.nextInt(20_000));
+            default -> ChangeWord.withLength(ChangeWord.put(revision, false), 100);
+        };
     }
 
-    @Test
-    void address_update_affects_only_the_given_change() {
-        int id = 0;
-        for (int i = 1; i <= 5; i++) {
-            id = history.append(id, ChangeWord.put(10L * i, false), i);
+    /** A list and its expected content. */
+    private final class Model {
+        final TreeMap<Long, Change> changes = new TreeMap<>();
+        int id;
+
+        long anyRevision() {
+            return random.nextLong(changes.firstKey(), changes.lastKey() + 2);
         }
-        history.setAddress(id, 2, 333);
-        assertThat(history.address(id, 2)).isEqualTo(333);
-        assertThat(history.address(id, 1)).isEqualTo(2);
-        assertThat(history.address(id, 3)).isEqualTo(4);
-        assertThat(history.floor(id, 9)).isEqualTo(-1);
-        assertThat(history.floor(id, 49)).isEqualTo(3);
-        assertThat(history.floor(id, 1000)).isEqualTo(4);
+
+        void append(long word, long address) {
+            id = history.append(id, word, address);
+            changes.put(ChangeWord.revision(word), new Change(word, address));
+        }
+
+        void setAddress(long revision, long address) {
+            id = history.setAddress(id, revision, address);
+            changes.computeIfPresent(revision, (_, old) -> new Change(old.word(), address));
+        }
+
+        void dropBelow(long revision) {
+            List<Long> dropped = new ArrayList<>();
+            while (history.floor(id, revision - 1) != null) {
+                id = history.dropOldest(id, revision, dropped::add);
+            }
+            Map<Long, Change> older = changes.headMap(revision);
+            assertThat(dropped)
+                    .isEqualTo(older.values().stream().map(Change::address).toList());
+            older.clear();
+        }
+
+        void check() {
+            Change previous = null;
+            for (Change change : changes.values()) {
+                assertThat(history.floor(id, change.revision() - 1)).isEqualTo(previous);
+                assertThat(history.floor(id, change.revision())).isEqualTo(change);
+                previous = change;
+            }
+            checkRange(0, Long.MAX_VALUE);
+            if (id != 0) {
+                long from = anyRevision();
+                checkRange(from, Math.max(from, anyRevision()));
+            }
+        }
+
+        private void checkRange(long from, long to) {
+            List<Change> visited = new ArrayList<>();
+            history.forEach(id, from, to, (word, address) -> visited.add(new Change(word, address)));
+            assertThat(visited)
+                    .isEqualTo(List.copyOf(changes.subMap(from, true, to, true).values()));
+        }
     }
 }

@@ -6,8 +6,11 @@ package dev.nightjar.core.mvcc.index;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
+import java.lang.foreign.Arena;
 import java.lang.ref.WeakReference;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -40,7 +43,7 @@ class KeyIndexTest {
         putAll(30_000, i -> "/registry/pods/%08d".formatted(i));
         check();
         // Ascending inserts leave full pages; half-full pages would need twice the memory.
-        assertThat(index.pages().memoryBytes() / 30_000).isLessThan(70);
+        assertThat(index.offHeapBytes() / 30_000).isLessThan(70);
     }
 
     @Test
@@ -53,7 +56,7 @@ class KeyIndexTest {
     void keys_in_random_order_stay_within_the_memory_bound() {
         putAll(30_000, i -> "/registry/pods/ns-%04d/app-%010d-x7f3a".formatted(i * 7919 % 200, i * 104_729L % 30_011));
         check();
-        assertThat(index.pages().memoryBytes() / 30_000).isLessThan(110);
+        assertThat(index.offHeapBytes() / 30_000).isLessThan(110);
     }
 
     @Test
@@ -68,6 +71,20 @@ class KeyIndexTest {
 
         assertThat(key.get()).isNull();
         assertThat(closed.heapBytes()).isZero();
+    }
+
+    @Test
+    void index_moves_to_other_memory_and_back() {
+        putAll(10_000, i -> "k" + i % 7000);
+        ByteBuffer original = index.pages().slab(index.editor().page);
+        try (Arena arena = Arena.ofConfined()) {
+            index.moveTo(arena.allocate(index.offHeapBytes()));
+            assertThatIllegalStateException().as("freed").isThrownBy(original::get);
+            check();
+            index.moveTo(null);
+        }
+        putAll(10_000, i -> "k" + i);
+        check();
     }
 
     @Test
@@ -134,10 +151,10 @@ class KeyIndexTest {
         }
         assertThat(index.root().hasLeafChildren).isTrue();
         assertThat(index.root().size).isEqualTo(1);
-        long memory = index.pages().memoryBytes();
+        index.freeMemory(Integer.MAX_VALUE);
+        assertThat(index.offHeapBytes()).isEqualTo(SlabAllocator.SLAB_BYTES);
         putAll(60_000, i -> "%08d".formatted(i * 31L % 60_013));
         check();
-        assertThat(index.pages().memoryBytes()).as("pages are reused").isEqualTo(memory);
     }
 
     @Test
@@ -186,7 +203,7 @@ class KeyIndexTest {
                 .isEqualTo(1);
         assertThat(compactTo(10)).containsExactly(90L);
         assertThat(index.pages().count(index.root().pages[0])).isZero();
-        assertThat(index.history().size()).isZero();
+        assertThat(index.historyOf(key)).isZero();
     }
 
     @Test
@@ -200,7 +217,7 @@ class KeyIndexTest {
         assertThat(index.previousAddress()).isZero();
         assertThat(compactTo(7)).containsExactly(50L);
         assertThat(compactTo(8)).containsExactly(70L);
-        assertThat(index.history().size()).isZero();
+        assertThat(index.historyOf(key)).isZero();
         assertThat(index.find(key, 9)).isEqualTo(90);
     }
 
