@@ -55,13 +55,19 @@ final class AdmissionPolicy {
         return usage.limit - HEADROOM_UNITS * usage.unit();
     }
 
-    /**
-     * The state leaves a sixteenth of the long-lived limit to clients. It may exceed that limit by one unit, so that those
-     * who are connected to a full server can still take leases.
-     */
-    static long stateLimit(Usage usage, long state) {
+    /** The state leaves a sixteenth of the long-lived limit to clients, however much they hold now. */
+    static long stateLimit(Usage usage) {
         long limit = longLivedLimit(usage);
-        return Math.min(limit - limit / 16, limit + usage.unit() - (usage.longLived - state));
+        return limit - limit / 16;
+    }
+
+    /**
+     * Returns how much clients must give up for the state. It may exceed the long-lived limit by one unit, so that those
+     * who are connected to a full server can take leases and stay. Beyond that, at least half a unit is freed at a time.
+     */
+    static long neededByState(Usage usage) {
+        long excess = usage.longLived - longLivedLimit(usage);
+        return excess > usage.unit() ? excess - usage.unit() / 2 : 0;
     }
 
     /** Responses may take half of what the other uses leave, because the allocator rounds and fragments them. */

@@ -56,6 +56,10 @@ public final class ConnectionAccount {
 
     final ResourcePool pool;
     final SocketAddress address;
+
+    /** Higher for newer connections. */
+    final long sequence;
+
     volatile Client client = Client.ANONYMOUS;
     volatile int slot = ResourcePool.slotOf(Client.ANONYMOUS);
 
@@ -80,9 +84,10 @@ public final class ConnectionAccount {
     private long refusedUntilNanos;
     private boolean closed;
 
-    ConnectionAccount(ResourcePool pool, SocketAddress address, int firstHash) {
+    ConnectionAccount(ResourcePool pool, SocketAddress address, long sequence, int firstHash) {
         this.pool = pool;
         this.address = address;
+        this.sequence = sequence;
         nextHash = firstHash;
         stallStartNanos = pool.nanoTime();
         refusedUntilNanos = stallStartNanos;

@@ -22,6 +22,9 @@ import java.util.function.ToLongFunction;
  * <p>A client or a connection <em>hogs</em> if its connections and streams, or its calls, take a significant part of the resource,
  * and several times as much as those of the waiter. Clients of equal size therefore never evict each other, and a victim
  * that reconnects cannot evict its replacement.
+ *
+ * <p>The replicated state outranks all clients: they can move to another member, whereas a state that cannot grow on one
+ * member stops the writes of the whole cluster.
  */
 final class Evictor {
     private static final int HOG_FACTOR = 4;
@@ -55,7 +58,7 @@ final class Evictor {
         }
     }
 
-    /** Eviction candidates, sorted by client size, connection size and own size, in descending order. */
+    /** Eviction candidates, sorted by client size, connection size, connection sequence and own size, in descending order. */
     private record Ranking(Map<Client, Long> clients, List<Holder> holders) {}
 
     private final ResourcePool pool;
@@ -91,6 +94,17 @@ final class Evictor {
             }
         }
         return missing <= 0 || missing < demand.missing;
+    }
+
+    /** Evicts the largest clients, and the newest among equals. */
+    void evictForState(Resource resource, long amount) {
+        long missing = amount;
+        for (Holder holder : rank(resource, Use.STATE, 0).holders) {
+            missing -= evict(holder, Long.MIN_VALUE);
+            if (missing <= 0) {
+                break;
+            }
+        }
     }
 
     private long evictStalled(Demand demand, long amount) {
@@ -129,11 +143,11 @@ final class Evictor {
             return amount;
         }
         ResourcePool.Need need = demand.need;
+        long minHog = pool.limit(need.resource()) / HOG_DIVISOR;
         Ranking ranking = rankings.computeIfAbsent(
-                ResourcePool.counter(need.resource(), need.use()), _ -> rank(need.resource(), need.use()));
+                ResourcePool.counter(need.resource(), need.use()), _ -> rank(need.resource(), need.use(), minHog));
         Map<Client, Long> clients = new HashMap<>();
         Map<ConnectionAccount, Long> connections = new HashMap<>();
-        long minHog = pool.limit(need.resource()) / HOG_DIVISOR;
         long ownClient = ranking.clients.getOrDefault(need.client(), 0L) + demand.wanted;
         long ownConnection = demand.connectionFootprint();
         long missing = amount;
@@ -182,15 +196,16 @@ final class Evictor {
                 .toList();
     }
 
-    private Ranking rank(Resource resource, Use use) {
+    private Ranking rank(Resource resource, Use use, long minClient) {
         Map<Client, Long> clients = new HashMap<>();
         accounts.forEach(account -> clients.merge(account.client, account.footprint(resource, use), Long::sum));
         ToLongFunction<Holder> client = holder -> clients.getOrDefault(holder.client, 0L);
         List<Holder> holders = holders(resource).stream()
                 .filter(holder -> use.longLived ? holder.use.longLived : holder.use == use)
-                .filter(holder -> client.applyAsLong(holder) > pool.limit(resource) / HOG_DIVISOR)
+                .filter(holder -> client.applyAsLong(holder) > minClient)
                 .sorted(Comparator.comparingLong(client)
                         .thenComparingLong(Holder::footprint)
+                        .thenComparingLong(holder -> holder.reservation.account.sequence)
                         .thenComparingLong(Holder::amount)
                         .reversed())
                 .toList();

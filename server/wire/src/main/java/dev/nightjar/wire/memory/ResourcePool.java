@@ -20,7 +20,6 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.function.LongSupplier;
@@ -125,7 +124,7 @@ public final class ResourcePool {
     private final AtomicLongArray evictions = new AtomicLongArray(USES);
     private final AtomicLongArray nextEvictionLogNanos = new AtomicLongArray(USES);
     private final AtomicLong nextRejectionLogNanos;
-    private final AtomicInteger accountHashes = new AtomicInteger();
+    private final AtomicLong openedAccounts = new AtomicLong();
     private final AtomicBoolean wakeScheduled = new AtomicBoolean();
     private final AtomicBoolean tickScheduled = new AtomicBoolean();
     private final Set<Reservation> evictable = ConcurrentHashMap.newKeySet();
@@ -168,7 +167,8 @@ public final class ResourcePool {
 
     /** Opens the account of a connection, which must be {@linkplain ConnectionAccount#start started}. */
     public ConnectionAccount open(SocketAddress address) {
-        return new ConnectionAccount(this, address, accountHashes.addAndGet(GOLDEN_RATIO));
+        long sequence = openedAccounts.incrementAndGet();
+        return new ConnectionAccount(this, address, sequence, (int) sequence * GOLDEN_RATIO);
     }
 
     // ---- Usage
@@ -231,9 +231,22 @@ public final class ResourcePool {
         return AdmissionPolicy.longLivedLimit(usage(resource));
     }
 
-    /** Returns the size to which {@link Use#STATE} may grow now. */
+    /** Returns the size to which {@link Use#STATE} may grow. */
     public long stateLimit(Resource resource) {
-        return AdmissionPolicy.stateLimit(usage(resource), used(resource, Use.STATE));
+        return AdmissionPolicy.stateLimit(usage(resource));
+    }
+
+    /** Evicts the connections and streams into whose memory {@link Use#STATE} has grown. */
+    public void evictForState(Resource resource) {
+        long needed = AdmissionPolicy.neededByState(usage(resource));
+        if (needed > 0) {
+            new Evictor(this, evictable, accounts, nanoTime()).evictForState(resource, needed);
+        }
+    }
+
+    /** Counts a write that is rejected because {@link Use#STATE} is at its limit. */
+    public void onStateRejected() {
+        rejections.incrementAndGet(Use.STATE.ordinal());
     }
 
     /** Returns the memory that all but the essential calls may still take; negative if they hold more. */

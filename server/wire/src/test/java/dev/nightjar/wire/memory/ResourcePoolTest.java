@@ -156,10 +156,53 @@ class ResourcePoolTest {
     @Test
     void any_long_lived_use_can_take_all_that_the_others_leave() {
         assertThat(new Peer("a", 1).as("").watch(25 * MIB)).isTrue();
-        assertThat(pool.stateLimit(Resource.HEAP)).isBetween(1L * MIB, 2L * MIB);
 
         pool.setServerUse(Resource.OFF_HEAP, Use.STATE, 20 * MIB);
         assertThat(pool.responseLimit(Resource.OFF_HEAP)).isEqualTo(6 * MIB);
+    }
+
+    private void growState(Resource resource, long bytes) {
+        assertThat(pool.stateLimit(resource)).isGreaterThan(bytes);
+        pool.setServerUse(resource, Use.STATE, bytes);
+        pool.evictForState(resource);
+        pool.evictForState(resource); // before the victims have left
+        advance(10);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, 1, 1", "2, 1, 1", "1, 1, 5000", "1, 100, 20", "2, 100, 20", "2, 400, 0"})
+    void hog_gives_way_to_the_state(int host, int connections, int streams) {
+        for (int i = 0; i < connections; i++) {
+            Peer hog = new Peer("hog", host).as("");
+            hog.account.admit();
+            for (int stream = 0; stream < streams; stream++) {
+                assertThat(hog.watch((25L * MIB / connections - 64 * KIB) / streams))
+                        .isTrue();
+            }
+        }
+        assertThat(new Peer("honest", 1).as("").watch(KIB)).isTrue();
+
+        growState(Resource.HEAP, 10 * MIB);
+
+        assertThat(evicted).isNotEmpty().allMatch(name -> name.startsWith("hog"));
+        assertThat(pool.used(Resource.HEAP)).isBetween(26L * MIB - 25L * MIB / connections, 27L * MIB);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"HEAP, 1", "HEAP, 416", "OFF_HEAP, 1", "OFF_HEAP, 416"})
+    void newest_of_equal_clients_give_way_once_the_state_has_used_its_margin(Resource resource, int hosts) {
+        for (int i = 0; i < 26 * 16; i++) {
+            Peer peer = new Peer(i < 25 * 16 ? "old" : "new", i % hosts).as("");
+            peer.account.setInstalled(61 * KIB, 64 * KIB);
+            peer.account.admit();
+        }
+
+        growState(resource, MIB);
+        assertThat(evicted).isEmpty();
+        growState(resource, MIB + 1);
+
+        assertThat(evicted).hasSize(9).containsOnly("new");
+        assertThat(pool.evictions(Use.CONNECTIONS)).isEqualTo(9);
     }
 
     @Test
