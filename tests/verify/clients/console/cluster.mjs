@@ -87,6 +87,18 @@ browserTest('a_failed_poll_leaves_a_gap_and_the_view_recovers', async (page) => 
   await rate('0');
 });
 
+browserTest('a_memory_warning_is_shown_with_its_remedy', async (page) => {
+  const status = await call('/v3/maintenance/status', {});
+  await page.route('**/v3/maintenance/status', (route) => {
+    const asked = route.request().headers()['grpc-metadata-nightjar-warnings'];
+    return route.fulfill({ json: { ...status, errors: asked ? ['nightjar: the key index takes 81%; compact'] : [] } });
+  });
+
+  await page.goto('#/cluster');
+
+  await page.getByRole('alert').filter({ hasText: 'Memory is low: the key index takes 81%; compact.' }).waitFor();
+});
+
 browserTest('a_user_without_the_root_role_sees_members_and_alarms_but_no_lag', async (page) => {
   const root = await enableAuth();
   await call('/v3/auth/user/add', { name: 'plain', password: 'plain' }, root);

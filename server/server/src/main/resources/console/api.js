@@ -54,10 +54,11 @@ export class ApiError extends Error {
  * @param {string} path such as `/v3/kv/range`
  * @param {object} message the request
  * @param {AbortSignal} [signal]
+ * @param {Record<string, string>} [headers]
  * @returns {Promise<object>} the response; rejects with an {@link ApiError}
  */
-export async function call(path, message, signal) {
-  const response = await request(path, { method: 'POST', body: JSON.stringify(message), signal });
+export async function call(path, message, signal, headers) {
+  const response = await request(path, { method: 'POST', headers, body: JSON.stringify(message), signal });
   return response.json();
 }
 
@@ -83,7 +84,8 @@ export async function request(path, options = {}) {
     }
     const { token } = session;
     try {
-      return await send(path, { ...options, headers: token ? { Authorization: token } : {} }, TIMEOUT_MILLIS);
+      const headers = { ...options.headers, ...(token && { Authorization: token }) };
+      return await send(path, { ...options, headers }, TIMEOUT_MILLIS);
     } catch (error) {
       if (!error.needsLogin) {
         throw error;

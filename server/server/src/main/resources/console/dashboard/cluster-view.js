@@ -69,7 +69,7 @@ class ClusterView extends View {
   async #describe(signal) {
     let lag;
     try {
-      this.#status = await call('/v3/maintenance/status', {}, signal);
+      this.#status = await call('/v3/maintenance/status', {}, signal, { 'Grpc-Metadata-Nightjar-Warnings': 'true' });
       const cluster = await callAsRoot('/nightjar/v1/admin/cluster', {}, signal);
       this.#isRoot = cluster !== null;
       this.#members = cluster?.members ?? (await listMembers(this.#status.leader, signal));
@@ -107,12 +107,15 @@ class ClusterView extends View {
     const voters = members.filter(votes).length;
     const down = this.#isRoot ? members.filter(({ status }) => !status).length : 0;
     const alarms = errors.map(parseAlarm).filter(Boolean);
+    const warnings = errors.map(parseWarning).filter(Boolean);
     const term = `term ${formatCount(raftTerm)}`;
     const stale = this.error ? 'stale' : '';
     return html`
       ${pollNotice(this.error)}
       ${alarms.map((alarm) => html`
         <p class="notice danger" role="alert">${icon('alert')}<span>${this.#explain(alarm)}</span></p>`)}
+      ${warnings.map((text) => html`
+        <p class="notice warning" role="alert">${icon('alert')}<span><b>Memory is low:</b> ${text}.</span></p>`)}
       <dl class="stats ${stale}">
         ${stat('Leader', leader ? this.#nameOf(leader) : 'None', term, leader ? '' : 'danger')}
         ${down > 0
@@ -172,9 +175,13 @@ async function listMembers(leader, signal) {
   });
 }
 
-/** Parses an entry of the status' `errors`. The only other kind is a missing leader, which the shell reports. */
+/** Parses an entry of the status' `errors`. The others are warnings, and a missing leader, which the shell reports. */
 function parseAlarm(text) {
   return /^(?:memberID:(?<member>\d+) )?alarm:(?<type>\w+)$/.exec(text)?.groups;
+}
+
+function parseWarning(text) {
+  return /^nightjar: (.*)/.exec(text)?.[1];
 }
 
 function votes({ role }) {

@@ -63,6 +63,10 @@ public enum ApiError {
     MEMBER_NOT_LEARNER(9, "etcdserver: can only promote a learner member"),
     LEARNER_NOT_READY(9, "etcdserver: can only promote a learner member which is in sync with leader"),
     NOT_FOR_LEARNERS(9, "etcdserver: rpc not supported for learner"),
+    LEARNER_TOO_SMALL(
+            9,
+            "nightjar: the member has too little memory for the data and would stop writes as a voter;"
+                    + " give it as much as the others"),
     TOO_MANY_REPLICAS(9, "nightjar: too many read replicas in cluster; remove one or raise --max-read-replicas"),
     REPLICA_NOT_PROMOTABLE(9, "nightjar: a read replica cannot be promoted; remove it and add a new member instead"),
     NOT_LEADER(9, "etcdserver: not leader"),

@@ -80,8 +80,7 @@ final class RestoreCommand extends Subcommand {
             MemorySegment file = MappedFiles.map(snapshot, arena);
             MemorySegment database = skipHashCheck ? file : verifyChecksum(file);
             StateSize size = StateSize.estimate(Database.open(database, _ -> {}));
-            String shortage =
-                    ResourceBudget.of(0).checkRestore(size, bootstrap.members().size());
+            String shortage = ResourceBudget.of(0).checkRestore(size);
             if (shortage != null) {
                 throw new IOException("the snapshot cannot be restored: " + shortage);
             }

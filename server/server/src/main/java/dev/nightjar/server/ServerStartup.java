@@ -227,6 +227,7 @@ final class ServerStartup {
         NodeMetrics.bindStore(metrics, node.store, node.diskReserve);
         NodeMetrics.bindCounts(metrics, node.counts, node.leaseProposer);
         NodeMetrics.bindPool(metrics, node.pool);
+        NodeMetrics.bindState(metrics, node.raft.stateLimit());
         NodeMetrics.bindWatches(metrics, node.watchShards);
     }
 

@@ -125,31 +125,28 @@ public record ResourceBudget(long heapBytes, long offHeapBytes) {
     }
 
     /**
-     * Returns the size to which the replicated state may grow. That is half of the pool at most, because a member holds the
-     * old and the new state while it installs a snapshot. Only the index of a single member may take more; any user can
-     * fill the heap with leases, which must leave room for clients.
+     * Returns the size to which the replicated state may grow. On the heap that is half of the pool, because a member
+     * holds the old and the new leases while it installs a snapshot, and because any user can fill it with leases.
      */
-    public static long stateLimit(ResourcePool pool, Resource resource, int members) {
-        boolean whole = resource == Resource.OFF_HEAP && members == 1;
-        return Math.min(pool.stateLimit(resource), pool.limit(resource) / (whole ? 1 : 2));
+    public static long stateLimit(ResourcePool pool, Resource resource) {
+        return resource == Resource.HEAP ? pool.limit(resource) / 2 : pool.stateLimit(resource);
     }
 
-    /** Returns why a member of a cluster of this size could not take writes after an import, or null if it could. */
-    public @Nullable String checkImport(StateSize state, int members) {
-        return checkState(state, members, 0.875, 0.7); // index pages are about that full
+    /** Returns why a member could not take writes after an import, or null if it could. */
+    public @Nullable String checkImport(StateSize state) {
+        return checkState(state, 0.875, 0.7); // index pages are about that full
     }
 
     /** Like {@link #checkImport}, but accepts a little more than writes may create, as in a backup of a full cluster. */
-    public @Nullable String checkRestore(StateSize state, int members) {
-        return checkState(state, members, 1.125, 1.125);
+    public @Nullable String checkRestore(StateSize state) {
+        return checkState(state, 1.125, 1.125);
     }
 
     /** The factors apply to the limits for writes. */
-    private @Nullable String checkState(StateSize state, int members, double heapFactor, double indexFactor) {
+    private @Nullable String checkState(StateSize state, double heapFactor, double indexFactor) {
         ResourcePool pool = newClientPool(0);
-        long heapLimit = (long) (heapFactor * stateLimit(pool, Resource.HEAP, members));
-        long indexLimit =
-                limitsIndex() ? (long) (indexFactor * stateLimit(pool, Resource.OFF_HEAP, members)) : Long.MAX_VALUE;
+        long heapLimit = (long) (heapFactor * stateLimit(pool, Resource.HEAP));
+        long indexLimit = limitsIndex() ? (long) (indexFactor * stateLimit(pool, Resource.OFF_HEAP)) : Long.MAX_VALUE;
         String format = "there is not enough memory: its %s about %d MiB, and %d MiB are available for that."
                 + " Raise the memory limit, or delete and compact what is not needed";
         if (state.heapBytes() > heapLimit) {

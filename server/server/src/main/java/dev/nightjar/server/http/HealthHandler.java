@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.http;
 
+import dev.nightjar.core.ApiError;
 import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.node.Watchdog.StorageFault;
 import dev.nightjar.wire.HttpExchange;
@@ -25,7 +26,8 @@ import org.slf4j.LoggerFactory;
  * Serves etcd's health endpoints. Called on event loops; responds on the thread that completes the last check.
  *
  * <p>{@code /health} reports the first of: an alarm, a storage fault, no leader, a failed read. {@code exclude=NOSPACE}
- * ignores an alarm, and {@code serializable=true} reads locally without requiring a leader.
+ * ignores an alarm, and {@code serializable=true} reads locally without requiring a leader. It also reports a full key
+ * index, unless either parameter marks it as a probe: a restart would not help, and somebody must be able to compact.
  *
  * <p>{@code /livez} and {@code /readyz} run a group of checks, each of which also has its own path, such as {@code
  * /readyz/non_learner}. {@code exclude=name} skips a check. Results are listed on failure or with {@code verbose}.
@@ -100,6 +102,8 @@ final class HealthHandler implements HttpHandler {
                 sendUnhealthy(exchange, alarm);
             } else if (failure != null || error != null) {
                 sendUnhealthy(exchange, "RANGE ERROR:" + (failure != null ? failure : error));
+            } else if (!serializable && !excluded.contains("NOSPACE") && source.isIndexFull()) {
+                sendUnhealthy(exchange, ApiError.NO_MEMORY_FOR_KEYS.text());
             } else {
                 metrics.healthSuccess.inc();
                 Response.text(200, "{\"health\":\"true\",\"reason\":\"\"}").send(exchange);

@@ -19,6 +19,9 @@ public interface HealthSource {
     @Nullable
     StorageFault storageFault();
 
+    /** Returns whether the cluster rejects all puts for lack of memory. */
+    boolean isIndexFull();
+
     boolean hasLeader();
 
     boolean isLearner();

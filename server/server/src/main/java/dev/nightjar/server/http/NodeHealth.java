@@ -79,6 +79,11 @@ public final class NodeHealth implements HealthSource {
     }
 
     @Override
+    public boolean isIndexFull() {
+        return raft.stateLimit().isIndexFull();
+    }
+
+    @Override
     public boolean hasLeader() {
         return raft.hasLeader();
     }

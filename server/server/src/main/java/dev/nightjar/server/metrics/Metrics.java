@@ -236,6 +236,14 @@ public final class Metrics {
             registry.callbackGauge("nightjar_resource_limit", "The limit on all uses of a resource.", "resource");
     final CallbackMetric resourceLongLivedLimit = registry.callbackGauge(
             "nightjar_resource_long_lived_limit", "The limit on connections, streams and state together.", "resource");
+    final CallbackMetric stateMemory = registry.callbackGauge(
+            "nightjar_state_memory_bytes",
+            "Memory of the replicated state: leases and long keys on the heap, and the key index off it.",
+            "resource");
+    final CallbackMetric stateMemoryLimit = registry.callbackGauge(
+            "nightjar_state_memory_limit_bytes",
+            "The smallest limit on the replicated state among this member and the voters.",
+            "resource");
     final CallbackMetric resourceRejections = registry.callbackCounter(
             "nightjar_resource_rejections_total", "Calls and watchers rejected for lack of a resource.", "use");
     final CallbackMetric resourceEvictions = registry.callbackCounter(

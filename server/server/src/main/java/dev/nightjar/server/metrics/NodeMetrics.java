@@ -14,6 +14,7 @@ import dev.nightjar.server.node.RaftStatus;
 import dev.nightjar.server.node.WatchShards;
 import dev.nightjar.server.node.Watchdog.StorageFault;
 import dev.nightjar.server.node.datadir.DiskReserve;
+import dev.nightjar.server.node.maintenance.StateLimit;
 import dev.nightjar.server.node.proposal.ClusterClock;
 import dev.nightjar.server.node.proposal.LeaseProposer;
 import dev.nightjar.server.node.proposal.Proposer;
@@ -102,6 +103,13 @@ public final class NodeMetrics {
         for (Use use : Use.values()) {
             metrics.resourceRejections.bind(() -> pool.rejections(use), use.label());
             metrics.resourceEvictions.bind(() -> pool.evictions(use), use.label());
+        }
+    }
+
+    public static void bindState(Metrics metrics, StateLimit state) {
+        for (Resource resource : List.of(Resource.HEAP, Resource.OFF_HEAP)) {
+            metrics.stateMemory.bind(() -> state.usage(resource).bytes(), resource.label());
+            metrics.stateMemoryLimit.bind(() -> state.usage(resource).limitBytes(), resource.label());
         }
     }
 

@@ -41,6 +41,7 @@ import dev.nightjar.server.node.maintenance.AutoCompaction;
 import dev.nightjar.server.node.maintenance.AutoDisarm;
 import dev.nightjar.server.node.maintenance.Defragmenter;
 import dev.nightjar.server.node.maintenance.MaintenanceObserver;
+import dev.nightjar.server.node.maintenance.MemberLimits;
 import dev.nightjar.server.node.maintenance.QuotaUsage;
 import dev.nightjar.server.node.maintenance.RetentionLimiter;
 import dev.nightjar.server.node.maintenance.SnapshotTrigger;
@@ -257,14 +258,13 @@ public final class Node implements AutoCloseable {
         // Reads and writes.
         readBarrier = new ReadBarrier(consensus, tasks, stopped::isDone, settings.requestTimeout());
         reads = new ReadPath(readBarrier, store, responseBudget, threads.readers, threads.coldReaders);
-        stateLimit =
-                new StateLimit(self, store, registries, pool, settings.budget().limitsIndex(), queries);
+        stateLimit = newStateLimit(self);
         quota = newQuota();
         var limits = new Proposer.Limits(timeouts, settings.budget().backlogBytes());
         clock = new ClusterClock(self, settings.clock(), members::all, network, store::times);
         var clocks = new Proposer.Clocks(lessor, clock);
         proposer = new Proposer(pending, consensus, clocks, network, tasks, ticker, limits, quota);
-        writes = new WritePath(proposer, stateLimit, quota, maintenance, automaticActions, ticker);
+        writes = new WritePath(proposer, stateLimit, quota, maintenance, automaticActions, readBarrier, threads);
         leaseProposer =
                 new LeaseProposer(lessor, System::nanoTime, proposer::submitAsLeader, this::confirmLeadership, ticker);
         leaseRouter = new LeaseRouter(self, lessor, leaseProposer, consensus, queries, timeouts);
@@ -276,7 +276,7 @@ public final class Node implements AutoCloseable {
 
         // Membership.
         ThreadFactory worker = threads.named("nightjar-membership");
-        long limit = settings.replicas().limit();
+        var limit = new MembershipReconciler.Limits(settings.replicas().limit(), stateLimit::checkPromotion);
         reconciler = new MembershipReconciler(self, consensus, members, network, proposer, worker, election, limit);
         membership = new MembershipRequests(self, consensus, members, network, queries, reconciler, tasks, timeouts);
         lifecycle = new MemberLifecycle(identity, consensus, members, network, proposer, ticker, stopped::complete);
@@ -324,6 +324,12 @@ public final class Node implements AutoCloseable {
                                 && registries.auth().view().revision() <= 1
                                 && registries.lessor().all().isEmpty()),
                 events::onError);
+    }
+
+    private StateLimit newStateLimit(MemberId self) {
+        boolean limitsIndex = settings.budget().limitsIndex();
+        var limits = new MemberLimits(self, consensus.membership(), pool, limitsIndex, queries);
+        return new StateLimit(store, registries, pool, limits);
     }
 
     private StoreQuota newQuota() {

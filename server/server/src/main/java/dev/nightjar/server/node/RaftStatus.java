@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 
 /** This member's role in the Raft group, and whether it can fill that role. Thread-safe. */
 public final class RaftStatus {
-    private static final StorageFault REPLICA_OUT_OF_MEMORY =
-            new StorageFault("the data exceeds this read replica's memory limit", false);
+    private static final StorageFault OUT_OF_MEMORY =
+            new StorageFault("the data exceeds this member's memory limit", false);
 
     private final Identity identity;
     private final Consensus consensus;
@@ -90,8 +90,12 @@ public final class RaftStatus {
         return isLearner() && !isReadReplica();
     }
 
+    public StateLimit stateLimit() {
+        return stateLimit;
+    }
+
     /** Returns why this member cannot write, or null if it can. */
     public @Nullable StorageFault storageFault() {
-        return stateLimit.isReplicaOutOfMemory() ? REPLICA_OUT_OF_MEMORY : watchdog.fault();
+        return stateLimit.isOutgrown() ? OUT_OF_MEMORY : watchdog.fault();
     }
 }

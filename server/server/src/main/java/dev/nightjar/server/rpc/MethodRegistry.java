@@ -78,6 +78,20 @@ public final class MethodRegistry {
         });
     }
 
+    /** Registers a unary method with an empty request, whose handler is told whether the call has a certain header. */
+    public void unaryWithFlag(
+            MethodDescriptor<? extends Message, ?> method,
+            AccessPolicy policy,
+            String header,
+            BiConsumer<UnaryCall, Boolean> handler) {
+        String name = method.getFullMethodName();
+        unary(method, policy, (call, _) -> handler.accept(call, true));
+        RawHandler flagged = Objects.requireNonNull(handlers.get(name));
+        unary(method, policy, (call, _) -> handler.accept(call, false));
+        RawHandler plain = Objects.requireNonNull(handlers.get(name));
+        handlers.put(name, (call, headers) -> (headers.contains(header) ? flagged : plain).start(call, headers));
+    }
+
     /** Registers a unary method whose handler parses the request itself. */
     public void rawUnary(MethodDescriptor<?, ?> method, AccessPolicy policy, UnaryCall.Handler handler) {
         CallLog log = CallLog.of(method.getFullMethodName(), slowThreshold);

@@ -291,7 +291,8 @@ public final class UnaryCall implements RawCall.Listener {
 
     public void propose(
             WritePath writes, CommandType type, byte[] body, StateGrowth growth, Consumer<Result> callback) {
-        writes.submit(PendingWrite.of(type, body, call.eventLoop(), callback).withCaller(writer()), growth);
+        writes.submit(
+                PendingWrite.of(type, body, call.eventLoop(), callback).withCaller(writer()), growth, this::isClosed);
     }
 
     /** Replaces the action that runs if the call is canceled or fails. It runs at once if the call is closed. */

@@ -11,6 +11,7 @@ import dev.nightjar.wire.HttpHandler;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.zip.GZIPInputStream;
 import org.junit.jupiter.api.Test;
@@ -42,6 +43,16 @@ class ClientHandlerTest {
         assertThat(get("/health?exclude=CORRUPT").status()).isEqualTo(503);
         assertThat(get("/health?exclude=CORRUPT&exclude=NOSPACE").status()).isEqualTo(200);
         assertThat(metrics.text()).contains("etcd_server_health_success 1\n", "etcd_server_health_failures 3\n");
+    }
+
+    @Test
+    void full_key_index_fails_health_but_no_probe() {
+        health.indexFull = true;
+
+        assertThat(get("/health").status()).isEqualTo(503);
+        assertThat(get("/health").text()).contains("compact");
+        assertThat(List.of("/health?exclude=NOSPACE", "/health?serializable=true", "/livez", "/readyz"))
+                .allMatch(path -> get(path).status() == 200);
     }
 
     @Test

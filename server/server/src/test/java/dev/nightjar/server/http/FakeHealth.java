@@ -15,6 +15,7 @@ final class FakeHealth implements HealthSource {
     final Set<String> alarms = new TreeSet<>();
     boolean leader = true;
     boolean learner;
+    boolean indexFull;
 
     @Nullable
     String serializableError;
@@ -47,6 +48,11 @@ final class FakeHealth implements HealthSource {
     @Override
     public @Nullable StorageFault storageFault() {
         return null;
+    }
+
+    @Override
+    public boolean isIndexFull() {
+        return indexFull;
     }
 
     @Override

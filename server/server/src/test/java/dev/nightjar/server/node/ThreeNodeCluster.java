@@ -105,7 +105,7 @@ public final class ThreeNodeCluster implements AutoCloseable {
                         false,
                         TestNodes.DEFAULT_COMPACTION,
                         new NodeSettings.ReadReplicas(false, 0),
-                        ResourceBudget.of(0),
+                        ResourceBudget.of(ResourceBudget.maxHeapBytes()),
                         ResourcePool.unlimited(),
                         InstantSource.system()),
                 List.of(loop(member)),

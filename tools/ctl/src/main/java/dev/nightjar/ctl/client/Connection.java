@@ -194,6 +194,7 @@ public final class Connection implements AutoCloseable {
     private static void configure(NettyChannelBuilder builder, ConnectionOptions options) {
         Metadata headers = new Metadata();
         headers.put(Metadata.Key.of("client-api-version", Metadata.ASCII_STRING_MARSHALLER), API_VERSION);
+        headers.put(Metadata.Key.of("nightjar-warnings", Metadata.ASCII_STRING_MARSHALLER), "true");
         builder.withOption(
                         ChannelOption.CONNECT_TIMEOUT_MILLIS,
                         Math.clamp(options.dialTimeout().toMillis(), 1, Integer.MAX_VALUE))

@@ -152,7 +152,7 @@ public final class EtcdImport implements AutoCloseable {
             List<Member> members = requireWholeCluster(log, database, peers);
             requireComplete(log, database);
             StateSize size = StateSize.estimate(Database.open(file, _ -> {}));
-            String shortage = budget.checkImport(size, members.size());
+            String shortage = budget.checkImport(size);
             if (shortage != null) {
                 throw refusal(shortage);
             }

@@ -205,6 +205,11 @@ public final class StoreQuota implements Proposer.SpaceGuard {
         }
     }
 
+    /** Records that a write waits for a compaction, which readers must then not hold back. */
+    public void onCompactionAwaited() {
+        compactionAwaited.set(true);
+    }
+
     private boolean isAlarmRaised() {
         return registries.alarms().isRaised(AlarmType.NOSPACE);
     }
@@ -351,7 +356,7 @@ public final class StoreQuota implements Proposer.SpaceGuard {
                 callback.accept(ApiError.TOO_MANY_REQUESTS);
             } else {
                 if (!allowed) {
-                    compactionAwaited.set(true);
+                    onCompactionAwaited();
                 }
                 return false;
             }

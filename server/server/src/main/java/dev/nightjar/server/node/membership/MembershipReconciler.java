@@ -55,7 +55,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A removal or promotion changes the Raft configuration first and the registry second, so the registry shows only
  * completed changes. An added member enters the registry first, because it cannot start otherwise; it joins the
- * configuration as a learner once it is reachable, and becomes a voter once it has caught up.
+ * configuration as a learner once it is reachable, and becomes a voter once it has caught up, if it has the memory.
  *
  * <p>No progress is stored. The leader compares both lists and repairs any difference that it or a predecessor left: it
  * adds back a member whose removal was not recorded, and records a promotion that was not.
@@ -87,7 +87,7 @@ public final class MembershipReconciler {
     private final Proposer proposer;
 
     private final Duration electionTimeout;
-    private final long maxReplicas;
+    private final Limits limits;
     private final Executor worker;
     private final AtomicBoolean repairing = new AtomicBoolean();
 
@@ -97,13 +97,24 @@ public final class MembershipReconciler {
     private volatile long nextRepairNanos = System.nanoTime();
 
     /** Prevents repeated logging of the same failure. Confined to the worker. */
-    private @Nullable Step lastFailed;
+    private @Nullable Failure lastFailed;
 
     /**
      * Voters that failed to take over leadership, for example because their disk is full or stalled; others are tried
      * first. Confined to the worker.
      */
     private final Set<MemberId> failedSuccessors = new HashSet<>();
+
+    /** Decides whether a member has the memory to be a voter. */
+    @FunctionalInterface
+    public interface PromotionCheck {
+        /** Returns why it must not be promoted, or null. Blocks for at most the timeout. */
+        @Nullable
+        ApiError check(MemberId member, Duration timeout);
+    }
+
+    /** The conditions for becoming a read replica or a voter. */
+    public record Limits(long maxReplicas, PromotionCheck promotion) {}
 
     public MembershipReconciler(
             MemberId self,
@@ -113,9 +124,9 @@ public final class MembershipReconciler {
             Proposer proposer,
             ThreadFactory threadFactory,
             Duration electionTimeout,
-            long maxReplicas) {
+            Limits limits) {
         this.self = self;
-        this.maxReplicas = maxReplicas;
+        this.limits = limits;
         this.consensus = consensus;
         this.membership = consensus.membership();
         this.registry = registry;
@@ -140,6 +151,8 @@ public final class MembershipReconciler {
     }
 
     private record Step(Kind kind, MemberId member) {}
+
+    private record Failure(Step step, @Nullable String error) {}
 
     /**
      * Removes, promotes or converts a member. The result is for the client, unless it is {@link #RETRY} or {@link
@@ -243,8 +256,18 @@ public final class MembershipReconciler {
         if (!membership.members().voters().contains(member) && !awaitInSync(registered)) {
             return new Result.Failed(ApiError.LEARNER_NOT_READY);
         }
+        ApiError error = checkPromotion(member);
+        if (error != null) {
+            return new Result.Failed(error);
+        }
         apply(new Step(Kind.PROMOTE, member));
         return recordChange(MemberChange.Kind.PROMOTE, member, term);
+    }
+
+    private @Nullable ApiError checkPromotion(MemberId member) {
+        return membership.members().voters().contains(member)
+                ? null
+                : limits.promotion.check(member, electionTimeout.multipliedBy(2));
     }
 
     /** Waits briefly, because the acknowledgements of a learner that has just started may still be in flight. */
@@ -271,7 +294,7 @@ public final class MembershipReconciler {
             return new Result.Failed(ApiError.MEMBER_NOT_LEARNER);
         }
         Member target = Member.newBuilder().setID(member.value()).build();
-        byte[] change = new MemberChange(MemberChange.Kind.CONVERT_TO_REPLICA, target, maxReplicas).encode();
+        byte[] change = new MemberChange(MemberChange.Kind.CONVERT_TO_REPLICA, target, limits.maxReplicas).encode();
         CompletableFuture<Result> result = new CompletableFuture<>();
         proposer.submitAsLeader(
                 term, List.of(PendingWrite.of(CommandType.MEMBER_CHANGE, change, Runnable::run, result::complete)));
@@ -368,22 +391,32 @@ public final class MembershipReconciler {
                 return;
             }
             long term = consensus.status().term();
+            ApiError error = step.kind() == Kind.PROMOTE ? checkPromotion(step.member()) : null;
+            if (error != null) {
+                retryLater(step, error.text());
+                return;
+            }
             apply(step);
             Member registered = registry.find(step.member().value());
             if (step.kind() == Kind.PROMOTE && registered != null && registered.getIsLearner()) {
                 var _ = recordChange(MemberChange.Kind.PROMOTE, step.member(), term);
             }
         } catch (CompletionException e) {
-            if (!step.equals(lastFailed)) {
-                LOG.atWarn()
-                        .addKeyValue("raft-conf-change", step.kind().text)
-                        .addKeyValue("raft-conf-change-node-id", step.member().toString())
-                        .addKeyValue("error", e.getMessage())
-                        .log("failed to apply a configuration change; will retry");
-            }
-            lastFailed = step;
-            nextRepairNanos = System.nanoTime() + electionTimeout.toNanos();
+            retryLater(step, e.getMessage());
         }
+    }
+
+    private void retryLater(Step step, @Nullable String error) {
+        Failure failure = new Failure(step, error);
+        if (!failure.equals(lastFailed)) {
+            LOG.atWarn()
+                    .addKeyValue("raft-conf-change", step.kind().text)
+                    .addKeyValue("raft-conf-change-node-id", step.member().toString())
+                    .addKeyValue("error", error)
+                    .log("failed to apply a configuration change; will retry");
+        }
+        lastFailed = failure;
+        nextRepairNanos = System.nanoTime() + electionTimeout.toNanos();
     }
 
     /** Blocks until the new configuration is committed and has left joint consensus. */
@@ -469,6 +502,9 @@ public final class MembershipReconciler {
     record VoterChange(MemberId member, Action action, boolean repeated) {
         private static final int BYTES = Long.BYTES + 2;
 
+        /** Stands for {@link ApiError#LEARNER_TOO_SMALL}, whose name a member of version 0.3.0 cannot decode. */
+        private static final ApiError TOO_SMALL = ApiError.NO_MEMORY_FOR_KEYS;
+
         /** The numbers are part of the wire protocol; they start at 0 and follow declaration order. */
         enum Action {
             REMOVE(0),
@@ -507,7 +543,10 @@ public final class MembershipReconciler {
                             .addAllMembers(changed.members())
                             .build()
                             .toByteArray();
-                case Result.Failed failed -> failed.error().name().getBytes(StandardCharsets.US_ASCII);
+                case Result.Failed(ApiError error) ->
+                    (error == ApiError.LEARNER_TOO_SMALL ? TOO_SMALL : error)
+                            .name()
+                            .getBytes(StandardCharsets.US_ASCII);
                 default -> throw new IllegalArgumentException("not the result of a membership change: " + result);
             };
             return ByteBuffer.allocate(1 + body.length)
@@ -518,8 +557,9 @@ public final class MembershipReconciler {
 
         static Result decodeResult(ByteBuffer response) {
             if (response.get() == 0) {
-                return new Result.Failed(ApiError.valueOf(
-                        StandardCharsets.US_ASCII.decode(response).toString()));
+                ApiError error = ApiError.valueOf(
+                        StandardCharsets.US_ASCII.decode(response).toString());
+                return new Result.Failed(error == TOO_SMALL ? ApiError.LEARNER_TOO_SMALL : error);
             }
             try {
                 return new Result.MembersChanged(

@@ -116,7 +116,7 @@ public abstract class PendingWrite {
         return body;
     }
 
-    final Executor eventLoop() {
+    public final Executor eventLoop() {
         return eventLoop;
     }
 

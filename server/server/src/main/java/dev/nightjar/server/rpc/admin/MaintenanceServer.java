@@ -80,6 +80,9 @@ public final class MaintenanceServer implements MethodRegistry.Service {
     /** etcd reports a failed transfer only at the caller's deadline, so callers retry without a delay of their own. */
     private static final long FAILED_TRANSFER_DELAY_MILLIS = 1000;
 
+    /** Adds warnings to the errors of a status. They are optional because Cluster API takes any error for a failure. */
+    private static final String WARNINGS_HEADER = "nightjar-warnings";
+
     private final MemberAdmin admin;
     private final ReadPath reads;
     private final HashCoalescer hashes;
@@ -114,7 +117,7 @@ public final class MaintenanceServer implements MethodRegistry.Service {
     @Override
     public void register(MethodRegistry registry) {
         AccessPolicy root = AccessPolicy.ROOT_MAINTENANCE;
-        registry.unary(MaintenanceGrpc.getStatusMethod(), AccessPolicy.USER, (call, _) -> status(call));
+        registry.unaryWithFlag(MaintenanceGrpc.getStatusMethod(), AccessPolicy.USER, WARNINGS_HEADER, this::status);
         registry.unary(MaintenanceGrpc.getAlarmMethod(), AccessPolicy.USER_PROPOSAL, this::alarm);
         registry.unary(MaintenanceGrpc.getHashMethod(), root, (call, _) -> {
             var keys = hashes.request(0);
@@ -127,7 +130,7 @@ public final class MaintenanceServer implements MethodRegistry.Service {
         registry.serverStream(MaintenanceGrpc.getSnapshotMethod(), root, this::snapshot);
     }
 
-    private void status(UnaryCall call) {
+    private void status(UnaryCall call, boolean wantsWarnings) {
         ConsensusStatus status = raft.status();
         MemberId leader = status.leader();
         ClusterVersion version = registries.version();
@@ -152,6 +155,8 @@ public final class MaintenanceServer implements MethodRegistry.Service {
             response.addErrors(ApiError.NO_LEADER.text());
         }
         registries.alarms().all().forEach(alarm -> response.addErrors(toTextFormat(alarm)));
+        response.addAllErrors(
+                wantsWarnings ? raft.stateLimit().warnings() : raft.stateLimit().errors());
         call.respond(response.build());
     }
 

@@ -86,7 +86,7 @@ public final class UsageServer implements MethodRegistry.Service {
                 .setOffHeapBytes(pool.used(Resource.OFF_HEAP))
                 .setOffHeapLimitBytes(pool.limit(Resource.OFF_HEAP))
                 .setLeaseBytes(pool.used(Resource.HEAP, Use.STATE))
-                .setIndexBytes(Math.max(store.indexBytes(), pool.used(Resource.OFF_HEAP, Use.STATE)));
+                .setIndexBytes(store.indexBytes());
         for (ResourcePool.ClientUsage usage : pool.largestClients(limit)) {
             String user = usage.client().user();
             memory.addLargestClientsBuilder()

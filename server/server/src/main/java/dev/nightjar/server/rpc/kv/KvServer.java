@@ -344,7 +344,7 @@ public final class KvServer implements MethodRegistry.Service {
         if (call.isTraced()) {
             pending.setTracer(call::recordStep);
         }
-        writes.submit(pending.withCaller(call.writer()), growth);
+        writes.submit(pending.withCaller(call.writer()), growth, call::isClosed);
     }
 
     private void respond(UnaryCall call, Result result) {
