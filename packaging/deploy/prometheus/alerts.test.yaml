@@ -455,6 +455,22 @@ tests:
               summary: Clients and data take more than 80% of the heap that m1 has for them.
               runbook: docs/operating/runbook.md#requests-fail-or-are-rejected
 
+  - name: state above 80% of its memory limit alerts at once
+    interval: 1m
+    input_series:
+      - { series: 'nightjar_state_memory_bytes{job="nightjar", instance="m1", resource="off_heap"}', values: 70 81 }
+      - { series: 'nightjar_state_memory_bytes{job="nightjar", instance="m2", resource="off_heap"}', values: 70 79 }
+      - { series: 'nightjar_state_memory_limit_bytes{job="nightjar", instance="m1", resource="off_heap"}', values: 100 100 }
+      - { series: 'nightjar_state_memory_limit_bytes{job="nightjar", instance="m2", resource="off_heap"}', values: 100 100 }
+    alert_rule_test:
+      - alertname: NightjarStateNearMemoryLimit
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { job: nightjar, instance: m1, resource: off_heap, severity: warning }
+            exp_annotations:
+              summary: The data of m1 is above 80% of its off_heap limit. Delete, compact or add memory.
+              runbook: docs/operating/runbook.md#the-data-is-near-its-memory-limit
+
   - name: using more than 60% of the file descriptors alerts
     interval: 1m
     input_series:

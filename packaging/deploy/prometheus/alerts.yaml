@@ -225,6 +225,16 @@ groups:
           summary: Clients and data take more than 80% of the {{ $labels.resource }} that {{ $labels.instance }} has for them.
           runbook: docs/operating/runbook.md#requests-fail-or-are-rejected
 
+      # Fires at once, because writes are rejected from 94%. The range bridges periodic compactions.
+      - alert: NightjarStateNearMemoryLimit
+        expr: |-
+          max_over_time(nightjar_state_memory_bytes{job=~".*nightjar.*"}[10m]) / nightjar_state_memory_limit_bytes > 0.8
+        labels:
+          severity: warning
+        annotations:
+          summary: The data of {{ $labels.instance }} is above 80% of its {{ $labels.resource }} limit. Delete, compact or add memory.
+          runbook: docs/operating/runbook.md#the-data-is-near-its-memory-limit
+
       - alert: NightjarFileDescriptorsLow
         expr: process_open_fds{job=~".*nightjar.*"} / process_max_fds{job=~".*nightjar.*"} > 0.6
         for: 10m
