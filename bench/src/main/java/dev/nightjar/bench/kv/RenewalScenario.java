@@ -6,6 +6,7 @@ package dev.nightjar.bench.kv;
 
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.cluster.Delays;
+import dev.nightjar.bench.cluster.DiskIo;
 import dev.nightjar.bench.cluster.Member;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.load.Measurement;
@@ -107,18 +108,12 @@ final class RenewalScenario implements Scenario {
         boolean countsBytes = Files.isReadable(io);
         Delays.waitFor(scale.pick(Duration.ZERO, SETTLING_TIME));
         double syncs = member.metric(LOG_SYNCS);
-        long bytes = countsBytes ? writtenBytes(io) : 0;
+        long bytes = countsBytes ? DiskIo.of(member.pid()).writtenBytes() : 0;
         Delays.waitFor(scale.pick(scale.window(), IDLE_WINDOW));
         if (countsBytes) {
-            trial.report(Row.named(name + ", written in 20 s").figure((writtenBytes(io) - bytes) / 1024.0, "KiB"));
+            trial.report(Row.named(name + ", written in 20 s")
+                    .figure((DiskIo.of(member.pid()).writtenBytes() - bytes) / 1024.0, "KiB"));
         }
         trial.report(Row.named(name + ", log syncs in 20 s").figure(member.metric(LOG_SYNCS) - syncs, "syncs"));
-    }
-
-    private static long writtenBytes(Path io) throws IOException {
-        return Files.readAllLines(io).stream()
-                .filter(line -> line.startsWith(WRITE_BYTES))
-                .mapToLong(line -> Long.parseLong(line.substring(WRITE_BYTES.length())))
-                .sum();
     }
 }

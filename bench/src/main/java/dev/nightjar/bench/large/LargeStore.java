@@ -8,6 +8,7 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.ClusterGrpc;
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.api.etcdserverpb.DefragmentRequest;
+import dev.nightjar.api.etcdserverpb.HashKVRequest;
 import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
 import dev.nightjar.api.etcdserverpb.MemberAddRequest;
@@ -19,6 +20,8 @@ import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.cluster.ClusterSpec;
+import dev.nightjar.bench.cluster.Disk;
+import dev.nightjar.bench.cluster.DiskIo;
 import dev.nightjar.bench.cluster.Member;
 import dev.nightjar.bench.kv.BackupScenario;
 import dev.nightjar.bench.kv.Dataset;
@@ -44,7 +47,11 @@ import java.util.stream.LongStream;
 /** One run of {@link LargeStoreScenario}. The order of its steps keeps at most two copies of the store on the disk. */
 final class LargeStore {
     private static final int MEMORY_MIB = 2048;
-    private static final int VALUE_BYTES = 15_000;
+
+    /** Two values fit into one of etcd's pages. With 2,000 bytes, its file would be twice as large. */
+    private static final int VALUE_BYTES = 1900;
+
+    private static final int REVISIONS_PER_KEY = 60;
     private static final int KEYS_PER_TXN = 100;
     private static final int WRITERS = 4;
     private static final int PAGES = 100;
@@ -68,11 +75,11 @@ final class LargeStore {
         void run() throws IOException, InterruptedException;
     }
 
-    /** @param bytes the size of the values, including the third that is overwritten */
-    LargeStore(Trial trial, long bytes) throws IOException, InterruptedException {
+    /** @param minBytes the size of the values of all revisions, which is rounded up to whole pages of keys */
+    LargeStore(Trial trial, long minBytes) throws IOException, InterruptedException {
         this.trial = trial;
-        this.bytes = bytes;
-        keys = Math.ceilDiv(bytes * 2 / 3, 2L * KEYS_PER_PAGE * VALUE_BYTES) * 2 * KEYS_PER_PAGE;
+        keys = Math.ceilDiv(minBytes, KEYS_PER_PAGE * REVISIONS_PER_KEY * VALUE_BYTES) * KEYS_PER_PAGE;
+        bytes = keys * REVISIONS_PER_KEY * VALUE_BYTES;
         String quota = "--quota-backend-bytes=" + Math.max(2 * bytes, 1L << 30);
         ClusterSpec spec = ClusterSpec.of(2)
                 .withManualStart()
@@ -96,16 +103,19 @@ final class LargeStore {
         try (Load.Run diskUse = Load.paced(1, (_, _) -> sampleDiskUse()).start()) {
             withBystander("Load", this::load);
             member.kill();
-            report("Restart after a kill", time(this::start));
+            measureStep("Restart after a kill", this::start);
             member.stop();
-            report("Restart after a stop", time(this::start));
+            measureStep("Restart after a stop", this::start);
             withBystander("100 pages of 500 keys", this::readPages);
-            withBystander("Compaction", this::compact);
-            withBystander("Defragmentation", this::defragment);
+            withBystander("Hash", this::hash);
             addMember();
             withBystander("Snapshot save", () -> save(snapshot));
+            withBystander("Compaction", this::compact);
+            withBystander("Defragmentation", this::defragment);
+            readPages();
             diskUse.stop();
         }
+        reportSize("Store: values of all revisions", bytes);
         reportSize("Live values", keys * VALUE_BYTES);
         reportSize("Data directory, peak", peakDiskBytes.get());
         reportSize("Data directory, at the end", Disk.usedBytes(member.dataDirectory()));
@@ -120,7 +130,7 @@ final class LargeStore {
 
     private void measureDisk() throws IOException, InterruptedException {
         long free = Files.getFileStore(member.clusterDirectory()).getUsableSpace();
-        long needed = bytes * 2;
+        long needed = bytes * 5 / 2;
         if (free < needed) {
             throw new IOException(
                     "this size needs %.0f GB of disk space, but %.0f GB are free; see --size and --data-dir"
@@ -149,17 +159,18 @@ final class LargeStore {
         member.awaitResponse(client -> client.get(data.key(0)), TIMEOUT);
     }
 
-    /** The odd keys get another value first, so that the checks notice if a superseded value returns. */
+    /** Only the last round writes the values that the checks expect, so they notice if a superseded value returns. */
     private void load() throws InterruptedException {
-        write(keys, i -> i, key -> key % 2 == 0 ? key : -key);
-        write(keys / 2, i -> 2 * i + 1, key -> key);
+        write(keys * (REVISIONS_PER_KEY - 1), key -> -1 - key);
+        write(keys, key -> key);
     }
 
-    private void write(long count, LongUnaryOperator keyAt, LongUnaryOperator valueOf) throws InterruptedException {
+    /** Writes all keys in rounds, and in an order that is not that of the keys. */
+    private void write(long count, LongUnaryOperator valueOf) throws InterruptedException {
         Client client = cluster.connect(0);
         Load.closedLoop(WRITERS, (_, txn) -> {
                     List<KeyValue> writes = LongStream.range(txn * KEYS_PER_TXN, (txn + 1) * KEYS_PER_TXN)
-                            .map(keyAt)
+                            .map(i -> Dataset.scatter(i, keys))
                             .mapToObj(key -> KeyValue.newBuilder()
                                     .setKey(data.key(key))
                                     .setValue(data.value(valueOf.applyAsLong(key)))
@@ -180,7 +191,13 @@ final class LargeStore {
                         .build());
     }
 
-    /** Nightjar would do this in the background, during the next steps, and etcd would copy its free pages in them. */
+    private void hash() throws InterruptedException {
+        var _ = MaintenanceGrpc.newBlockingStub(cluster.connect(0).channel())
+                .withDeadlineAfter(TIMEOUT)
+                .hashKV(HashKVRequest.getDefaultInstance());
+    }
+
+    /** Nightjar would also do this by itself, in the background. */
     private void defragment() throws InterruptedException {
         var _ = MaintenanceGrpc.newBlockingStub(cluster.connect(0).channel())
                 .withDeadlineAfter(TIMEOUT)
@@ -279,9 +296,9 @@ final class LargeStore {
 
     private void restore(String name, String command, String source) throws IOException, InterruptedException {
         member.wipe();
-        report(
+        measureStep(
                 name,
-                member.runCommand(
+                () -> member.runCommand(
                         command,
                         "restore",
                         source,
@@ -289,11 +306,11 @@ final class LargeStore {
                         "--name=m0",
                         initialCluster,
                         "--initial-advertise-peer-urls=" + member.peerUrl()));
-        trial.report(row(name + ", first start").figure(time(this::start)));
+        measureStep(name + ", first start", this::start);
         readPages();
     }
 
-    /** Reports the duration of a step, and the latency of another client's small puts during it. */
+    /** Measures a step, and the latency of another client's small puts during it. */
     private void withBystander(String name, Step step) throws IOException, InterruptedException {
         ByteString key = cluster.key("bystander");
         try (Client client = cluster.connect(0);
@@ -302,7 +319,7 @@ final class LargeStore {
                                 (_, _) -> client.put(key, key)
                                         .handle((_, failure) -> failedPuts.addAndGet(failure == null ? 0 : 1)))
                         .start()) {
-            report(name, time(step));
+            measureStep(name, step);
             trial.report(row(name + ", bystander").latency(puts.stop()));
         }
     }
@@ -313,8 +330,24 @@ final class LargeStore {
         return Duration.ofNanos(System.nanoTime() - start);
     }
 
-    private void report(String name, Duration duration) throws IOException {
+    private void measureStep(String name, Step step) throws IOException, InterruptedException {
+        DiskIo before = diskIo();
+        Duration duration = time(step);
+        DiskIo io = diskIo().minus(before);
         trial.report(row(name).figure(duration).headline(Metric.FIGURE));
+        trial.report(row(name + ", read").figure((double) io.readBytes() / bytes, "× the store"));
+        trial.report(row(name + ", written").figure((double) io.writtenBytes() / bytes, "× the store"));
+    }
+
+    /** Returns the I/O of all processes of the run. Those that have exited are counted as part of this one. */
+    private DiskIo diskIo() throws IOException {
+        DiskIo total = DiskIo.of(ProcessHandle.current().pid());
+        for (Member each : cluster.members()) {
+            if (each.isRunning()) {
+                total = total.plus(DiskIo.of(each.pid()));
+            }
+        }
+        return total;
     }
 
     private void reportSize(String name, long size) throws IOException {

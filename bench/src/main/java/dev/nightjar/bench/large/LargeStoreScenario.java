@@ -22,7 +22,7 @@ public final class LargeStoreScenario implements Scenario {
             names = "--size",
             paramLabel = "GB",
             converter = Gigabytes.class,
-            description = "Size of the store in large, a third of it history. Default: 6, or 30 with --full.")
+            description = "Size of the store in large, with 60 revisions of each key. Default: 6, or 30 with --full.")
     private @Nullable Double gigabytes;
 
     @Override
@@ -56,7 +56,7 @@ public final class LargeStoreScenario implements Scenario {
     }
 
     private double gigabytes(Scale scale) {
-        return gigabytes == null ? scale.pick(0.02, 6.0, 30.0) : gigabytes;
+        return gigabytes == null ? scale.pick(0.05, 6.0, 30.0) : gigabytes;
     }
 
     static final class Gigabytes implements ITypeConverter<Double> {

@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.bench.large;
+package dev.nightjar.bench.cluster;
 
 import static java.nio.file.StandardOpenOption.CREATE_NEW;
 import static java.nio.file.StandardOpenOption.WRITE;
@@ -21,13 +21,13 @@ import java.util.Map;
 import java.util.SplittableRandom;
 
 /** Measures the disk itself, and the space that a directory takes on it. */
-final class Disk {
+public final class Disk {
     private static final int BLOCK_BYTES = 1 << 20;
 
     private Disk() {}
 
     /** Writes incompressible bytes to a new file, and syncs it once at the end. */
-    static void write(Path file, long bytes) throws IOException {
+    public static void write(Path file, long bytes) throws IOException {
         byte[] block = new byte[BLOCK_BYTES];
         SplittableRandom random = new SplittableRandom(0);
         try (FileChannel out = FileChannel.open(file, CREATE_NEW, WRITE)) {
@@ -40,7 +40,7 @@ final class Disk {
     }
 
     /** Reads a file past the page cache, for which Java has no standard option. */
-    static void read(Path file) throws IOException, InterruptedException {
+    public static void read(Path file) throws IOException, InterruptedException {
         Process dd = new ProcessBuilder("dd", "if=" + file, "of=/dev/null", "bs=8M", "iflag=direct", "status=none")
                 .redirectError(ProcessBuilder.Redirect.INHERIT)
                 .start();
@@ -50,7 +50,7 @@ final class Disk {
     }
 
     /** Returns the size of the files below a directory, which may be changing. Hard links count once. */
-    static long usedBytes(Path directory) throws IOException {
+    public static long usedBytes(Path directory) throws IOException {
         Map<Object, Long> sizes = new HashMap<>();
         Files.walkFileTree(directory, new SimpleFileVisitor<>() {
             @Override
