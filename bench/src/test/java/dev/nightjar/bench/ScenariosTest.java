@@ -148,7 +148,7 @@ class ScenariosTest {
         assertThat(failures).as(output.toString()).isZero();
         assertThat(Results.read(directory).rows())
                 .extracting(Row::title)
-                .hasSize(8)
+                .hasSize(10)
                 .contains("TLS connections in 512 MiB", "Leases with a key in 512 MiB");
         assertNothingIsLeft();
     }

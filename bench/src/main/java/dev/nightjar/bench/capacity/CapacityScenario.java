@@ -25,6 +25,11 @@ public final class CapacityScenario implements Scenario {
 
     private static final ClusterSpec ONE = ClusterSpec.of(1);
 
+    /** Lifts the quota, and keeps etcd's in-memory Raft log of large transactions from counting against it. */
+    private static final String[] HISTORY_FLAGS = {
+        "--quota-backend-bytes=" + (64L << 30), "--snapshot-catchup-entries=500"
+    };
+
     private interface Factory {
         Dimension create(Cluster cluster) throws InterruptedException;
     }
@@ -60,6 +65,14 @@ public final class CapacityScenario implements Scenario {
                     cluster -> new Fleet(cluster, WATCHERS_PER_STREAM, false)),
             new Sweep("Leases with a key", ONE, 10_000, 1.2, 10_000_000, Dimension.Leases::new),
             new Sweep("Keys", ONE, 10_000, 1.2, 20_000_000, Dimension.Keys::new),
+            new Sweep("Revisions", ONE.withFlags(HISTORY_FLAGS), 100_000, 1.1, 60_000_000, Dimension.Revisions::new),
+            new Sweep(
+                    "Revisions on three members",
+                    ClusterSpec.of(3).withFlags(HISTORY_FLAGS),
+                    100_000,
+                    1.1,
+                    60_000_000,
+                    Dimension.Revisions::new),
             new Sweep("Simultaneous puts of 1 MB", ONE, 16, 2, 1024, Dimension.Puts::new),
             new Sweep("Simultaneous logins", ONE.withFlags("--bcrypt-cost=4"), 250, 2, 32_000, Dimension.Logins::new));
 
@@ -70,12 +83,12 @@ public final class CapacityScenario implements Scenario {
 
     @Override
     public String description() {
-        return "The most connections, watchers, leases, keys, puts and logins in a memory limit; only when named";
+        return "The most connections, watchers, leases, keys, revisions, puts and logins in a memory limit; only when named";
     }
 
     @Override
     public Duration estimate(Scale scale) {
-        return Duration.ofSeconds(scale.pick(30, 850));
+        return Duration.ofSeconds(scale.pick(40, 1800));
     }
 
     @Override

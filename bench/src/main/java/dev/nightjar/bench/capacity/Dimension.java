@@ -25,6 +25,7 @@ import java.util.stream.LongStream;
 /** One kind of load on a cluster, which grows in steps. Its methods throw if the cluster fails. Not thread-safe. */
 abstract class Dimension {
     private static final int CONNECTIONS = 64;
+    private static final int BATCH = 100;
     private static final ByteString SMALL_VALUE = ByteString.copyFrom(new byte[100]);
 
     final Cluster cluster;
@@ -102,8 +103,6 @@ abstract class Dimension {
 
     /** Keys with values of 100 bytes. */
     static final class Keys extends Dimension {
-        private static final int BATCH = 100;
-
         Keys(Cluster cluster) throws InterruptedException {
             super(cluster);
         }
@@ -120,7 +119,43 @@ abstract class Dimension {
         }
     }
 
-    /** Leases with one such key each. */
+    /** Revisions of 1,000 keys with values of 8 bytes, which are overwritten in turn. Each put counts as one. */
+    static final class Revisions extends Dimension {
+        private static final int KEYS = 1000;
+
+        private final List<KeyValue> writes;
+
+        Revisions(Cluster cluster) throws InterruptedException {
+            super(cluster);
+            writes = LongStream.range(0, KEYS)
+                    .mapToObj(i -> KeyValue.newBuilder()
+                            .setKey(cluster.key("%03d".formatted(i)))
+                            .setValue(SMALL_VALUE.substring(0, 8))
+                            .build())
+                    .toList();
+        }
+
+        @Override
+        void grow(long from, long to) throws InterruptedException {
+            pipeline(from / BATCH, to / BATCH, 16, batch -> {
+                int first = (int) (batch * BATCH % KEYS);
+                return bystander.putAll(writes.subList(first, first + BATCH));
+            });
+        }
+
+        /** A majority would hide the loss of a member. */
+        @Override
+        void check() throws InterruptedException {
+            super.check();
+            for (int i = 0; i < cluster.size(); i++) {
+                try (Client client = cluster.connect(i)) {
+                    Client.await(client.get(probeKey));
+                }
+            }
+        }
+    }
+
+    /** Leases with one key each, like those of {@link Keys}. */
     static final class Leases extends Dimension {
         Leases(Cluster cluster) throws InterruptedException {
             super(cluster);
