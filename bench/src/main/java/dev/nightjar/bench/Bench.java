@@ -5,6 +5,7 @@
 package dev.nightjar.bench;
 
 import dev.nightjar.bench.cluster.Target;
+import dev.nightjar.bench.endurance.EnduranceScenario;
 import dev.nightjar.bench.kv.GeneratorWarmUp;
 import dev.nightjar.bench.large.LargeStoreScenario;
 import dev.nightjar.bench.report.Report;
@@ -104,7 +105,7 @@ public final class Bench implements Callable<Integer> {
         this.scenarios = scenarios;
         line = new CommandLine(this);
         scenarios.stream()
-                .filter(LargeStoreScenario.class::isInstance)
+                .filter(scenario -> scenario instanceof LargeStoreScenario || scenario instanceof EnduranceScenario)
                 .forEach(scenario -> line.addMixin(scenario.name(), scenario));
     }
 

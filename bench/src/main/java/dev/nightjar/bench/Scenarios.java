@@ -7,6 +7,7 @@ package dev.nightjar.bench;
 import dev.nightjar.bench.capacity.CapacityScenario;
 import dev.nightjar.bench.client.ClientRecoveryScenario;
 import dev.nightjar.bench.client.ClientSpeedScenario;
+import dev.nightjar.bench.endurance.EnduranceScenario;
 import dev.nightjar.bench.everyday.EverydayScenario;
 import dev.nightjar.bench.kv.BackupScenario;
 import dev.nightjar.bench.kv.BackupWeekScenario;
@@ -46,6 +47,7 @@ final class Scenarios {
                 new DegradedScenario(),
                 new CapacityScenario(),
                 new LargeStoreScenario(),
+                new EnduranceScenario(),
                 new ReplicaScenario(),
                 new BackupScenario(),
                 new BackupWeekScenario(),

@@ -21,6 +21,7 @@ import dev.nightjar.bench.cluster.Delays;
 import dev.nightjar.bench.cluster.LocalTarget;
 import dev.nightjar.bench.cluster.Member;
 import dev.nightjar.bench.cluster.Target;
+import dev.nightjar.bench.endurance.EnduranceScenario;
 import dev.nightjar.bench.everyday.EverydayScenario;
 import dev.nightjar.bench.kv.BackupScenario;
 import dev.nightjar.bench.kv.BackupWeekScenario;
@@ -43,6 +44,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -149,7 +151,7 @@ class ScenariosTest {
         assertThat(Results.read(directory).rows())
                 .extracting(Row::title)
                 .hasSize(10)
-                .contains("TLS connections in 512 MiB", "Leases with a key in 512 MiB");
+                .contains("TLS connections in 512 MiB", "Leases with a key in 512 MiB", "Revisions in 512 MiB");
         assertNothingIsLeft();
     }
 
@@ -182,9 +184,26 @@ class ScenariosTest {
                 .contains(
                         "Disk, sequential read",
                         "A new member catches up, bystander",
+                        "Compaction, read",
                         "Data directory, peak",
                         "Snapshot restore",
                         "Backup restore");
+        assertNothingIsLeft();
+    }
+
+    @Test
+    void endurance_scenario_passes_its_checks_and_no_counter_grows() throws IOException, InterruptedException {
+        StringWriter output = new StringWriter();
+
+        int failures = runner(output).run(List.of(new EnduranceScenario()));
+
+        assertThat(failures).as(output.toString()).isZero();
+        // After the third sample, there are seven more cycles of history, and 56 more clients come and go.
+        assertGrowth("Store in use (MiB)", 2, 0);
+        assertGrowth("Key index (MiB)", 2, 0);
+        assertGrowth("Watchers", 1, 8);
+        assertGrowth("Descriptors", 1, 30);
+        assertGrowth("Threads", 1, 20 + Runtime.getRuntime().availableProcessors()); // pools start threads on demand
         assertNothingIsLeft();
     }
 
@@ -247,7 +266,8 @@ class ScenariosTest {
                 Delays.waitFor(Duration.ofMillis(1));
             }
 
-            assertThatThrownBy(cluster::close).hasMessageContaining("has exited with status 137; its log ends with");
+            assertThatThrownBy(cluster::close)
+                    .hasMessageContainingAll("m0 has exited with status 137", "its log ends with");
         }
         assertNothingIsLeft();
     }
@@ -259,6 +279,18 @@ class ScenariosTest {
                 1,
                 new ResultWriter(directory, Map.of(), Map.of()),
                 new PrintWriter(output));
+    }
+
+    private void assertGrowth(String series, int maxFactor, int allowance) throws IOException {
+        List<Double> values = Results.read(directory).rows().stream()
+                .filter(row -> row.name().equals("Endurance"))
+                .map(row -> Objects.requireNonNull(
+                        Objects.requireNonNull(row.sample()).get(series)))
+                .toList();
+        assertThat(values).hasSize(10);
+        assertThat(values.getLast())
+                .as("%s: %s", series, values)
+                .isLessThanOrEqualTo(values.get(2) * maxFactor + allowance);
     }
 
     private void assertNothingIsLeft() {

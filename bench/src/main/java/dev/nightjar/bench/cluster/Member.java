@@ -16,6 +16,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -34,6 +35,7 @@ public final class Member {
     private static final Duration START_TIMEOUT = Duration.ofMinutes(5);
     private static final Duration POLL_INTERVAL = Duration.ofMillis(5);
     private static final int LOG_TAIL_LINES = 10;
+    private static final int KILLED = 137;
     private static final ByteString PROBE_KEY = ByteString.copyFromUtf8("ready");
 
     private final List<String> command;
@@ -45,6 +47,7 @@ public final class Member {
     private final Path log;
 
     private volatile Map<String, String> environment = Map.of();
+    private volatile URI httpUrl;
     private @Nullable Process process;
     private long startNanos;
     private Duration earlierCpuTime = Duration.ZERO;
@@ -60,6 +63,7 @@ public final class Member {
         this.command = List.copyOf(command);
         this.tool = List.copyOf(tool);
         this.clientUrl = clientUrl;
+        this.httpUrl = clientUrl;
         this.credentials = credentials;
         this.peerUrl = peerUrl;
         this.dataDirectory = dataDirectory;
@@ -71,13 +75,22 @@ public final class Member {
         environment = Map.copyOf(variables);
     }
 
+    /** Makes later starts serve HTTP, and with it the metrics, on a port of its own without TLS. */
+    public void useSeparateHttpPort() throws IOException {
+        httpUrl = URI.create("http://127.0.0.1:" + Ports.free());
+    }
+
     /** Starts the process without waiting for it. The given flags override the member's own, for this start only. */
     public synchronized void start(String... flags) throws IOException {
         if (isRunning()) {
             throw new IllegalStateException("the member is already running");
         }
         startNanos = System.nanoTime();
-        process = launch(command, flags);
+        List<String> arguments = new ArrayList<>(command);
+        if (!httpUrl.equals(clientUrl)) {
+            arguments.add("--listen-client-http-urls=" + httpUrl);
+        }
+        process = launch(arguments, flags);
     }
 
     /** Runs an offline command, such as a restore, under the member's memory limit, and returns its duration. */
@@ -232,7 +245,7 @@ public final class Member {
 
     /** Returns the sum of all series of a Prometheus metric. */
     public double metric(String name) throws IOException {
-        try (InputStream body = clientUrl().resolve("/metrics").toURL().openStream()) {
+        try (InputStream body = httpUrl.resolve("/metrics").toURL().openStream()) {
             return new String(body.readAllBytes(), StandardCharsets.UTF_8)
                     .lines()
                     .filter(line -> line.startsWith(name + " ") || line.startsWith(name + "{"))
@@ -245,7 +258,8 @@ public final class Member {
     /** Fails if the process has ended other than by {@link #kill} or {@link #stop}. */
     synchronized void checkNotExited() throws IOException {
         if (process != null && !process.isAlive()) {
-            throw failure("has exited with status " + process.exitValue());
+            String hint = process.exitValue() == KILLED ? " (SIGKILL, probably for lack of memory)" : "";
+            throw failure("has exited with status " + process.exitValue() + hint);
         }
     }
 
@@ -275,6 +289,7 @@ public final class Member {
                 .lines()
                 .toList();
         List<String> tail = lines.subList(Math.max(0, lines.size() - LOG_TAIL_LINES), lines.size());
-        return new IOException(command.getFirst() + " " + what + "; its log ends with:\n" + String.join("\n", tail));
+        return new IOException("member " + dataDirectory.getFileName() + " " + what + "; its log ends with:\n"
+                + String.join("\n", tail));
     }
 }

@@ -14,17 +14,17 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /** A keep-alive call with one request in flight at a time. It ends with its connection. */
-final class KeepAliveStream implements StreamObserver<LeaseKeepAliveResponse> {
+public final class KeepAliveStream implements StreamObserver<LeaseKeepAliveResponse> {
     private final StreamObserver<LeaseKeepAliveRequest> requests;
 
     private volatile CompletableFuture<LeaseKeepAliveResponse> pending = new CompletableFuture<>();
     private volatile @Nullable Throwable failure;
 
-    KeepAliveStream(Client client) {
+    public KeepAliveStream(Client client) {
         requests = LeaseGrpc.newStub(client.channel()).leaseKeepAlive(this);
     }
 
-    synchronized CompletableFuture<LeaseKeepAliveResponse> renew(long lease) {
+    public synchronized CompletableFuture<LeaseKeepAliveResponse> renew(long lease) {
         CompletableFuture<LeaseKeepAliveResponse> response = new CompletableFuture<>();
         pending = response;
         Throwable ended = failure;

@@ -22,7 +22,7 @@ import java.util.stream.Collectors;
 final class Charts {
 
     /** Blue and orange, which colour-blind readers can tell apart. */
-    private static final List<String> COLORS = List.of("#0969da", "#e16f24");
+    static final List<String> COLORS = List.of("#0969da", "#e16f24");
 
     private static final String RATIO_BARS = """
             {"geom": "segment", "size": 7, "x": 0, "mapping": {"xend": "log", "y": "line", "yend": "line", "color": "outcome"}},

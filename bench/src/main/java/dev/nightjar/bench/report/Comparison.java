@@ -22,11 +22,12 @@ import java.util.stream.Stream;
  * @param targets the labels of all targets of the run, some of which may have no row
  */
 record Comparison(List<String> targets, List<Row> rows) {
-    /** Groups rows by title. The rows of one name are adjacent, and otherwise keep their order. */
+    /** Groups rows other than samples by title. The rows of one name are adjacent, and otherwise keep their order. */
     static List<Comparison> of(Results results) {
         List<String> targets = List.copyOf(results.targets().keySet());
         List<String> names = results.rows().stream().map(Row::name).distinct().toList();
         return results.rows().stream()
+                .filter(row -> row.sample() == null)
                 .sorted(Comparator.comparingInt(row -> names.indexOf(row.name())))
                 .collect(Collectors.groupingBy(Row::title, LinkedHashMap::new, Collectors.toList()))
                 .values()

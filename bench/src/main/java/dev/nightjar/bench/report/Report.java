@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -21,7 +22,7 @@ import java.util.stream.Stream;
 
 /** Writes {@code report.md} and its charts. The same results always yield the same files. */
 public final class Report {
-    private static final String MISSING = "n/a";
+    static final String MISSING = "n/a";
 
     /** A table of the comparisons that have the first metric. Only {@code compared} metrics have a ratio. */
     private record Table(String title, String explanation, List<Metric> compared, List<Metric> details) {}
@@ -71,7 +72,11 @@ public final class Report {
         Comparison.sections(comparisons).forEach((title, lines) -> text.append(renderSection(title, targets, lines)));
         TABLES.forEach(table -> text.append(render(table, targets, comparisons)));
 
-        Map<String, String> charts = Charts.draw(comparisons);
+        Map<String, String> charts = new LinkedHashMap<>(Charts.draw(comparisons));
+        for (TimeSeries series : TimeSeries.of(results)) {
+            text.append(series.table());
+            charts.put(Row.slug(series.name()), series.chart());
+        }
         text.append(charts.isEmpty() ? "" : "\n## Charts\n");
         for (Map.Entry<String, String> chart : charts.entrySet()) {
             Files.writeString(directory.resolve(chart.getKey() + ".svg"), chart.getValue());
@@ -94,6 +99,9 @@ public final class Report {
                 default -> {}
             }
         });
+        if (row.sample() != null) {
+            row.sample().forEach((name, value) -> line.add(name + " " + Numbers.format(value)));
+        }
         return line.toString();
     }
 

@@ -9,6 +9,7 @@ import dev.nightjar.bench.load.Measurement;
 import java.time.Duration;
 import java.util.EnumMap;
 import java.util.EnumSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -25,6 +26,7 @@ import org.jspecify.annotations.Nullable;
  * @param size the position on a scaling curve, which consists of the rows with the same name
  * @param unit what an operation is, in the plural
  * @param headline the metrics that the summary chart shows
+ * @param sample the values of several time series at {@code size}, by name and unit; such a row has no other values
  */
 public record Row(
         String target,
@@ -35,7 +37,8 @@ public record Row(
         @Nullable String unit,
         @Nullable String figureUnit,
         Map<Metric, Double> values,
-        Set<Metric> headline) {
+        Set<Metric> headline,
+        @Nullable Map<String, Double> sample) {
 
     public enum Phase {
         /** The first seconds of load after the server has started. */
@@ -82,6 +85,7 @@ public record Row(
         private @Nullable String unit;
         private @Nullable String figureUnit;
         private @Nullable Histogram latency;
+        private @Nullable Map<String, Double> sample;
 
         private Builder(String name) {
             this.name = name;
@@ -154,6 +158,12 @@ public record Row(
             return figure(duration.toNanos() / 1e9, "s");
         }
 
+        /** Makes the row a sample of time series, which needs a {@link #size}. */
+        public Builder sample(Map<String, Double> series) {
+            sample = new LinkedHashMap<>(series);
+            return this;
+        }
+
         public Builder limit(double value) {
             values.put(Metric.LIMIT, value);
             return this;
@@ -179,7 +189,8 @@ public record Row(
                     unit,
                     figureUnit,
                     new EnumMap<>(values),
-                    EnumSet.copyOf(headline));
+                    EnumSet.copyOf(headline),
+                    sample);
         }
     }
 }

@@ -55,6 +55,22 @@ class ReportTest {
     }
 
     @Test
+    void samples_show_growth_and_keep_a_run_that_ended_early() throws IOException {
+        ResultWriter results = writer("A", "B");
+        for (int i = 1; i <= 10; i++) {
+            results.add("A", Row.named("Aging").size(i, "revisions").sample(Map.of("Flat", 7.0, "Leak", 2.0 * i)));
+        }
+        results.add("B", Row.named("Aging").size(1, "revisions").sample(Map.of("Only B", 1.0)));
+
+        assertThat(Report.write(Results.read(directory), directory))
+                .content(StandardCharsets.UTF_8)
+                .contains("| Flat | 7.00 | 7.00 | 1.00 | n/a | n/a | n/a |", "| Leak | 7.00 | 19.0 | 2.71 |");
+        assertThat(directory.resolve("aging.svg"))
+                .content(StandardCharsets.UTF_8)
+                .contains("Leak", "Only B");
+    }
+
+    @Test
     void sections_come_first_with_medians_and_ranges() throws IOException {
         ResultWriter results = writer("A", "B");
         results.add("A", puts(1_000));

@@ -1,0 +1,114 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.bench.endurance;
+
+import dev.nightjar.api.etcdserverpb.ClusterGrpc;
+import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
+import dev.nightjar.api.etcdserverpb.MemberAddRequest;
+import dev.nightjar.api.etcdserverpb.MemberRemoveRequest;
+import dev.nightjar.api.etcdserverpb.MoveLeaderRequest;
+import dev.nightjar.bench.cluster.Client;
+import dev.nightjar.bench.cluster.Cluster;
+import dev.nightjar.bench.cluster.ClusterSpec;
+import dev.nightjar.bench.cluster.Member;
+import dev.nightjar.bench.kv.BackupScenario;
+import dev.nightjar.bench.scenario.Trial;
+import io.grpc.MethodDescriptor;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Three members, of which the first leads and is never restarted. The others go down in turn. Not thread-safe. */
+final class Members {
+    private static final int MEMORY_MIB = 512;
+
+    enum Outage {
+        KILL,
+        STOP,
+        REPLACE
+    }
+
+    private final Cluster cluster;
+    private final List<String> flags = new ArrayList<>();
+    private int follower = 1;
+
+    Members(Trial trial) throws IOException, InterruptedException {
+        // etcd refuses to replace a member within five seconds of another's restart.
+        cluster = trial.open(ClusterSpec.of(3)
+                .withMutualTls(true)
+                .withMemoryLimit(MEMORY_MIB)
+                .withFlags("--strict-reconfig-check=false")
+                .withManualStart());
+        if (trial.isNightjar()) {
+            flags.add("--backup-url="
+                    + BackupScenario.newArchiveUrl(cluster.members().getFirst()));
+        }
+        for (Member member : cluster.members()) {
+            member.useSeparateHttpPort();
+            member.start(flags.toArray(String[]::new));
+        }
+        for (Member member : cluster.members()) {
+            member.awaitReady();
+        }
+        flags.add("--initial-cluster-state=existing");
+    }
+
+    Cluster cluster() {
+        return cluster;
+    }
+
+    /** Makes the first member the leader, so that it has the same work in all samples. */
+    void restoreLeader() throws InterruptedException {
+        int leader = cluster.leader();
+        if (leader != 0) {
+            call(
+                    leader,
+                    MaintenanceGrpc.getMoveLeaderMethod(),
+                    MoveLeaderRequest.newBuilder().setTargetID(id(0)).build());
+        }
+    }
+
+    /** Takes the next follower down, and returns its index. */
+    int takeDown(Outage outage) throws IOException, InterruptedException {
+        follower = follower == 1 ? 2 : 1;
+        Member member = cluster.members().get(follower);
+        switch (outage) {
+            case KILL -> member.kill();
+            case STOP -> member.stop();
+            case REPLACE -> {
+                long id = id(follower);
+                member.wipe();
+                call(
+                        0,
+                        ClusterGrpc.getMemberRemoveMethod(),
+                        MemberRemoveRequest.newBuilder().setID(id).build());
+                call(
+                        0,
+                        ClusterGrpc.getMemberAddMethod(),
+                        MemberAddRequest.newBuilder()
+                                .addPeerURLs(member.peerUrl())
+                                .build());
+            }
+        }
+        return follower;
+    }
+
+    /** Starts the follower that is down, without waiting for it. */
+    void bringBack() throws IOException {
+        cluster.members().get(follower).start(flags.toArray(String[]::new));
+    }
+
+    private long id(int member) throws InterruptedException {
+        try (Client client = cluster.connect(member)) {
+            return Client.await(client.status()).getHeader().getMemberId();
+        }
+    }
+
+    private <Q, R> void call(int member, MethodDescriptor<Q, R> method, Q request) throws InterruptedException {
+        try (Client client = cluster.connect(member)) {
+            Client.await(client.call(method, request));
+        }
+    }
+}
