@@ -85,6 +85,7 @@ public final class RaftLog implements Closeable {
             List<RaftSegment> all = directory.open();
             long lastTerm = recover(all, directory, listener);
             opened = true;
+            directory.forgetOpened();
             return new RaftLog(files, directory, preallocator, options, all, lastTerm);
         } finally {
             if (!opened) {

@@ -217,6 +217,11 @@ final class SegmentDirectory {
         }
     }
 
+    /** Leaves the opened segments to the log, so that their offset tables are freed when it deletes them. */
+    void forgetOpened() {
+        opened.clear();
+    }
+
     /** Closes the opened segments after a failed open. */
     void closeOpened() throws IOException {
         for (RaftSegment segment : opened) {
@@ -251,13 +256,11 @@ final class SegmentDirectory {
             try (Arena memory = Arena.ofConfined();
                     FileHandle file = files.open(source, OpenMode.OVERWRITE)) {
                 int zeroedBytes = Math.min(bytes, LogOptions.FIRST_SEGMENT_BYTES);
-                files.writeWithRetry(
-                        file,
-                        memory.allocate(zeroedBytes)
-                                .asByteBuffer()
-                                .put(header.encode())
-                                .clear(),
-                        0);
+                ByteBuffer content = memory.allocate(zeroedBytes).asByteBuffer().put(header.encode());
+                for (int pos = 0; pos < zeroedBytes; pos += SegmentPreallocator.PAGE_BYTES) {
+                    int length = Math.min(SegmentPreallocator.PAGE_BYTES, zeroedBytes - pos);
+                    files.writeWithRetry(file, content.slice(pos, length), pos);
+                }
                 file.sync();
             }
         }

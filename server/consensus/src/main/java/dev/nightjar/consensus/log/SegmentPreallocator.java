@@ -32,6 +32,12 @@ final class SegmentPreallocator implements AutoCloseable {
     /** Zeros are synced in steps so that an append's fsync never queues behind much data. */
     private static final int STEP_BYTES = 1 << 20;
 
+    /**
+     * Zeros are written one page at a time. Linux caches a larger write in larger folios, and each append would then
+     * count a whole folio as written by the process.
+     */
+    static final int PAGE_BYTES = 4096;
+
     private final FileSystem files;
     private final Path directory;
     private final Executor background;
@@ -73,9 +79,12 @@ final class SegmentPreallocator implements AutoCloseable {
             // An arena frees the memory at once; an idle server may not run a GC for minutes.
             try (Arena memory = Arena.ofConfined();
                     FileHandle file = files.open(directory.resolve(TEMPORARY), OpenMode.OVERWRITE)) {
-                ByteBuffer zeros = memory.allocate(STEP_BYTES).asByteBuffer();
+                ByteBuffer zeros = memory.allocate(PAGE_BYTES).asByteBuffer();
                 for (long pos = 0; pos < bytes && !stopped; pos += STEP_BYTES) {
-                    file.writeFully(zeros.clear().limit((int) Math.min(STEP_BYTES, bytes - pos)), pos);
+                    long end = Math.min(pos + STEP_BYTES, bytes);
+                    for (long page = pos; page < end; page += PAGE_BYTES) {
+                        file.writeFully(zeros.clear().limit((int) Math.min(PAGE_BYTES, end - page)), page);
+                    }
                     file.sync();
                 }
             }
