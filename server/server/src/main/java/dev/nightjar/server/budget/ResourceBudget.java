@@ -65,12 +65,12 @@ public record ResourceBudget(long heapBytes, long offHeapBytes) {
         /** For files that are opened later, also by the JVM. */
         private static final int MIN_FILES = 64;
 
-        private static final int MAX_FILES = 1024;
+        private static final int MAX_FILES = 512;
 
-        /** A peer needs six connections in each direction. The range covers 6 to 170 peers. */
+        /** A peer needs six connections in each direction. The range covers 6 to 62 peers, of which 50 may be replicas. */
         private static final int MIN_PEERS = 40;
 
-        private static final int MAX_PEERS = 1024;
+        private static final int MAX_PEERS = 400;
 
         /** Keeps a server reachable whose limit is too low for all of the above. */
         private static final int MIN_CLIENTS = 16;
@@ -81,6 +81,10 @@ public record ResourceBudget(long heapBytes, long offHeapBytes) {
             if (ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean os) {
                 free -= Math.toIntExact(os.getOpenFileDescriptorCount());
             }
+            return of(free);
+        }
+
+        static Connections of(int free) {
             int peers = Math.clamp(free / 32, MIN_PEERS, MAX_PEERS);
             int clients = free - Math.clamp(free / 8, MIN_FILES, MAX_FILES) - 2 * peers;
             return new Connections(Math.max(MIN_CLIENTS, clients), peers);

@@ -9,7 +9,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.server.peer.PeerChannel;
 import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -25,6 +27,19 @@ class ResourceBudgetTest {
 
         assertThat(clientBytes).isGreaterThan(((mib - 20) / 4 * 3) << 20);
         assertThat(clientBytes + reservedBytes).isLessThan((mib / 8 * 7) << 20);
+    }
+
+    @Test
+    void clients_get_nine_tenths_of_many_descriptors_and_files_and_peers_their_reserve() {
+        int free = 20_000 - 200;
+        var connections = ResourceBudget.Connections.of(free);
+        ResourcePool pool = ResourcePool.unlimited();
+
+        pool.setLimit(Resource.DESCRIPTORS, connections.clients());
+        assertThat(pool.longLivedLimit(Resource.DESCRIPTORS)).isBetween(18_000L, connections.clients() - 256L);
+        pool.setLimit(Resource.DESCRIPTORS, connections.peers());
+        assertThat(pool.longLivedLimit(Resource.DESCRIPTORS)).isGreaterThan(60L * PeerChannel.values().length);
+        assertThat(free - connections.clients() - 2 * connections.peers()).isEqualTo(512);
     }
 
     @Test

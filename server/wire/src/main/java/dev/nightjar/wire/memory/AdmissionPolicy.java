@@ -24,7 +24,7 @@ final class AdmissionPolicy {
      */
     record Usage(Resource resource, long limit, long used, long longLived, long responses, long newSockets) {
         long unit() {
-            return Math.max(1, limit / resource.units);
+            return resource.unit(limit);
         }
     }
 

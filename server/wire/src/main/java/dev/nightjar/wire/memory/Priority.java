@@ -30,7 +30,7 @@ enum Priority {
     /** The protocol handlers of a new connection. */
     HANDSHAKE(3, 0.25, 1000);
 
-    /** The {@linkplain Resource#units units} that are left for higher priorities. */
+    /** The {@linkplain Resource#unit units} that are left for higher priorities. */
     final int reservedUnits;
 
     /** A client's fair share: it must leave this much free for each byte that it holds for the same use. */
