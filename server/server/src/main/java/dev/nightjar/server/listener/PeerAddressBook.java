@@ -93,6 +93,7 @@ public final class PeerAddressBook implements AddressBook {
 
     @Override
     public void recordAdvertisedUrls(MemberId member, List<ServerUrl> urls) {
+        advertised.keySet().removeIf(this::isRemoved);
         if (urls.isEmpty()) {
             advertised.remove(member);
         } else if (advertised.size() < MAX_ADVERTISED_MEMBERS || advertised.containsKey(member)) {

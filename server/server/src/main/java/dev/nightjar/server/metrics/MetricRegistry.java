@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.metrics;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.prometheus.metrics.core.metrics.Counter;
 import io.prometheus.metrics.core.metrics.Gauge;
 import io.prometheus.metrics.core.metrics.GaugeWithCallback;
@@ -14,10 +15,11 @@ import io.prometheus.metrics.model.registry.PrometheusRegistry;
 import io.prometheus.metrics.model.snapshots.MetricSnapshots;
 import io.prometheus.metrics.model.snapshots.Quantiles;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.SequencedSet;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.DoubleSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -99,10 +101,15 @@ final class MetricRegistry {
 
     /**
      * Exports a small set as a gauge, with each element given by its label values. Current elements report 1, and
-     * elements seen in earlier scrapes report 0. Thread-safe.
+     * the latest elements of earlier scrapes report 0. Thread-safe.
      */
     static final class SetGauge {
-        private final Set<List<String>> seen = ConcurrentHashMap.newKeySet();
+        /** More than the members of a cluster, which may all be disconnected. */
+        static final int MAX_ABSENT = 64;
+
+        @GuardedBy("this")
+        private final SequencedSet<List<String>> seen = new LinkedHashSet<>();
+
         private volatile Supplier<Set<List<String>>> source = Set::of;
 
         /** Sets the source, which is called on the scraping thread and must not block. */
@@ -110,9 +117,12 @@ final class MetricRegistry {
             this.source = source;
         }
 
-        private void collect(GaugeWithCallback.Callback out) {
+        private synchronized void collect(GaugeWithCallback.Callback out) {
             Set<List<String>> current = source.get();
-            seen.addAll(current);
+            current.forEach(seen::addLast);
+            while (seen.size() > current.size() + MAX_ABSENT) {
+                seen.removeFirst();
+            }
             seen.forEach(labels -> out.call(current.contains(labels) ? 1 : 0, labels.toArray(String[]::new)));
         }
     }

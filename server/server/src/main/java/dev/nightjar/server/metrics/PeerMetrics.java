@@ -9,8 +9,10 @@ import dev.nightjar.server.peer.AddressBook;
 import dev.nightjar.server.peer.PeerObserver;
 import io.prometheus.metrics.core.datapoints.CounterDataPoint;
 import io.prometheus.metrics.core.datapoints.DistributionDataPoint;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
-/** Records traffic per peer. Thread-safe. */
+/** Records traffic per peer. The series of a removed member end when the next member joins. Thread-safe. */
 public final class PeerMetrics implements PeerObserver {
     /** The label for IDs that are not in the cluster, so that unknown senders cannot create series. */
     private static final String UNKNOWN = "unknown";
@@ -18,6 +20,7 @@ public final class PeerMetrics implements PeerObserver {
     private final Metrics metrics;
     private final MemberId localId;
     private final AddressBook addresses;
+    private final Set<MemberId> labeled = ConcurrentHashMap.newKeySet();
 
     public PeerMetrics(Metrics metrics, MemberId localId, AddressBook addresses) {
         this.metrics = metrics;
@@ -27,8 +30,24 @@ public final class PeerMetrics implements PeerObserver {
 
     @Override
     public Traffic forPeer(MemberId member) {
-        return new PeerSeries(
-                member.equals(localId) || addresses.members().containsKey(member) ? member.toString() : UNKNOWN);
+        if (!member.equals(localId) && !addresses.members().containsKey(member)) {
+            return new PeerSeries(UNKNOWN);
+        }
+        if (labeled.add(member)) {
+            labeled.stream().filter(addresses::isRemoved).toList().forEach(this::removeSeries);
+        }
+        return new PeerSeries(member.toString());
+    }
+
+    private void removeSeries(MemberId removed) {
+        labeled.remove(removed);
+        String member = removed.toString();
+        metrics.peerBytesSent.remove(member);
+        metrics.peerBytesReceived.remove(member);
+        metrics.peerSendFailures.remove(member);
+        metrics.peerReceiveFailures.remove(member);
+        metrics.peerRoundTrip.remove(member);
+        metrics.peerDisconnects.remove(localId.toString(), member);
     }
 
     /** The series of one member. */

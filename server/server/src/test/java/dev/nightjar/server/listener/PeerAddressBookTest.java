@@ -13,6 +13,8 @@ import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.server.TestStore;
 import dev.nightjar.server.config.ServerUrl;
+import dev.nightjar.server.metrics.Metrics;
+import dev.nightjar.server.metrics.PeerMetrics;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
@@ -33,6 +35,29 @@ final class PeerAddressBookTest {
                 .setID(id.value())
                 .addAllPeerURLs(List.of(urls))
                 .build();
+    }
+
+    @Test
+    void replaced_members_leave_neither_advertised_urls_nor_metrics_behind() throws Exception {
+        List<ServerUrl> advertised = ServerUrl.parseList("http://b:1");
+        PeerAddressBook addresses = new PeerAddressBook(List.of(), List.of());
+        Metrics metrics = new Metrics();
+        PeerMetrics peers = new PeerMetrics(metrics, ONE, addresses);
+        try (MvccStore store = TestStore.open(directory, new LeaseTable())) {
+            MemberRegistry registry = new MemberRegistry(store);
+            addresses.useRegistry(registry, _ -> false);
+            registry.set(member(ONE, "http://a:1"));
+            for (long id = 0xabc00; id <= 0xabcff; id++) {
+                MemberId peer = new MemberId(id);
+                registry.keepOnly(ONE.value());
+                registry.set(member(peer));
+                addresses.recordAdvertisedUrls(peer, advertised);
+                assertThat(addresses.urls(peer)).isEqualTo(advertised);
+                peers.forPeer(peer).onDisconnect();
+                peers.forPeer(peer).onReceiveFailure();
+            }
+        }
+        assertThat(metrics.text()).contains("abcff").doesNotContain("abcfe", "abc00");
     }
 
     @Test

@@ -24,6 +24,18 @@ class MetricsTest {
     private final Metrics metrics = new Metrics();
 
     @Test
+    void only_the_latest_former_peers_are_reported() {
+        for (int i = 0; i <= MetricRegistry.SetGauge.MAX_ABSENT + 1; i++) {
+            String peer = "peer" + i;
+            metrics.knownPeers.bind(() -> Set.of(List.of("self", peer)));
+            var _ = metrics.registry.scrape();
+        }
+        assertThat(text())
+                .contains("etcd_network_known_peers{Local=\"self\",Remote=\"peer1\"} 0")
+                .doesNotContain("etcd_network_known_peers{Local=\"self\",Remote=\"peer0\"} 0");
+    }
+
+    @Test
     void names_and_types_match_etcd_even_against_prometheus_conventions() {
         metrics.watchers.bind(() -> 3);
         metrics.proposalsCommitted.bind(() -> 7);

@@ -10,6 +10,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.consensus.MemberId;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiConsumer;
 
@@ -23,6 +24,9 @@ import java.util.function.BiConsumer;
  * followers, they cover only acknowledged entries.
  */
 final class CommitNotifier {
+    /** A follower without traffic for this many commits is forgotten, so that removed members do not slow them down. */
+    static final int MAX_IDLE_COMMITS = 10_000;
+
     private final BiConsumer<MemberId, AppendEntriesRequest> sender;
     private final Map<MemberId, Follower> followers = new ConcurrentHashMap<>();
     private final AtomicReference<Committed> committed = new AtomicReference<>(new Committed(0, 0));
@@ -48,7 +52,7 @@ final class CommitNotifier {
     /** Called when the leader of {@code term} has committed the entries up to {@code index}. */
     void onCommit(long term, long index) {
         committed.updateAndGet(known -> known.term > term || known.index > index ? known : new Committed(term, index));
-        followers.values().forEach(Follower::maybeNotify);
+        followers.values().forEach(Follower::onCommit);
     }
 
     private static EntryMeta lastOf(AppendEntriesRequest entries) {
@@ -67,11 +71,21 @@ final class CommitNotifier {
         @GuardedBy("this")
         private boolean matched;
 
+        private final AtomicInteger idleCommits = new AtomicInteger();
+
         Follower(MemberId id) {
             this.id = id;
         }
 
+        void onCommit() {
+            maybeNotify();
+            if (idleCommits.incrementAndGet() > MAX_IDLE_COMMITS) {
+                followers.remove(id, this);
+            }
+        }
+
         void onSent(AppendEntriesRequest entries) {
+            idleCommits.set(0);
             synchronized (this) {
                 matched &= entries.getTerm() == template.getTerm();
                 if (matched) {
@@ -82,6 +96,7 @@ final class CommitNotifier {
         }
 
         void onResponse(AppendEntriesRequest entries, boolean accepted) {
+            idleCommits.set(0);
             synchronized (this) {
                 matched = accepted && lastOf(entries).getTerm() == entries.getTerm();
                 if (accepted) {

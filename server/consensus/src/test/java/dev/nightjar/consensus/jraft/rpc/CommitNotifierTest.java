@@ -27,6 +27,20 @@ final class CommitNotifierTest {
     private final MemberId other = new MemberId(2);
 
     @Test
+    void idle_follower_is_forgotten_until_it_responds_again() {
+        notifier.onResponse(one, entries(11, 12), true);
+        notifier.onCommit(TERM, 10);
+        notifier.onResponse(other, entries(11, 12), true);
+        for (int i = 0; i < CommitNotifier.MAX_IDLE_COMMITS; i++) {
+            notifier.onCommit(TERM, 10);
+        }
+        notifier.onCommit(TERM, 12);
+        assertThat(notifications).singleElement().asString().startsWith(other + " has 12");
+        notifier.onResponse(one, entries(11, 12), true);
+        assertThat(notifications).hasSize(2);
+    }
+
+    @Test
     void up_to_date_follower_is_notified_once_on_commit() {
         notifier.onSent(one, entries(11, 12));
         notifier.onResponse(one, entries(11, 12), true);
