@@ -19,7 +19,6 @@ import dev.nightjar.core.storage.FrameInfo;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
@@ -49,7 +48,9 @@ public final class BaseRecords implements BackupRecord.Cursor, AutoCloseable {
         history = state.history;
         changes = history.cursor();
         metadata = Stream.concat(
-                        Arrays.stream(state.leases).map(BaseRecords::leaseRecord), authRecords(state.auth).stream())
+                        StoredLease.copyOf(state.leases, Lease::ttlSeconds).stream()
+                                .map(BaseRecords::leaseRecord),
+                        authRecords(state.auth).stream())
                 .iterator();
     }
 
@@ -61,9 +62,9 @@ public final class BaseRecords implements BackupRecord.Cursor, AutoCloseable {
                 registries.auth().view().snapshot())));
     }
 
-    private static BackupRecord leaseRecord(Lease lease) {
+    private static BackupRecord leaseRecord(StoredLease lease) {
         byte[] id = ByteBuffer.allocate(Long.BYTES).putLong(lease.id()).array();
-        return record(Kind.LEASE, id, new StoredLease(lease.id(), lease.ttlSeconds(), lease.ttlSeconds()).encode());
+        return record(Kind.LEASE, id, lease.encode());
     }
 
     private static List<BackupRecord> authRecords(AuthSnapshot auth) {

@@ -74,6 +74,7 @@ public final class StoreBackup implements AutoCloseable {
 
     private static List<Bucket> buckets(CapturedState state, LeasePairs leases) {
         AuthSnapshot auth = state.auth;
+        PinnedHistory history = state.history; // the buckets must not keep the captured leases reachable
         return List.of(
                 bucket(Buckets.ALARM, state.alarms),
                 bucket(
@@ -92,7 +93,7 @@ public final class StoreBackup implements AutoCloseable {
                                 .map(user -> Pair.of(user.getName().toByteArray(), user.toByteArray()))
                                 .toList()),
                 bucket(Buckets.CLUSTER, List.of(pair(Buckets.CLUSTER_VERSION, bytes(state.version)))),
-                new Bucket(Buckets.KEY, () -> changes(state.history)),
+                new Bucket(Buckets.KEY, () -> changes(history)),
                 new Bucket(Buckets.LEASE, leases::cursor),
                 bucket(
                         Buckets.MEMBERS,
@@ -207,20 +208,15 @@ public final class StoreBackup implements AutoCloseable {
 
         private static final int BATCH_SIZE = 256;
 
-        private final Lease[] leases;
-        private final long[] remainingSeconds;
+        private final List<StoredLease> leases;
 
-        /** @param leases sorted in place and retained */
-        LeasePairs(Lease[] leases, Lessor lessor) {
-            this.leases = leases;
-            this.remainingSeconds = new long[leases.length];
-            Arrays.sort(leases, (a, b) -> Long.compareUnsigned(a.id(), b.id()));
-            for (int i = 0; i < leases.length; i++) {
-                Lease lease = leases[i];
+        /** @param captured sorted in place */
+        LeasePairs(Lease[] captured, Lessor lessor) {
+            Arrays.sort(captured, (a, b) -> Long.compareUnsigned(a.id(), b.id()));
+            leases = StoredLease.copyOf(captured, lease -> {
                 long remainingMillis = lessor.checkpointedMillis(lease);
-                remainingSeconds[i] =
-                        Math.clamp(Math.ceilDiv(remainingMillis, 1000), 1, Math.max(1, lease.ttlSeconds()));
-            }
+                return Math.clamp(Math.ceilDiv(remainingMillis, 1000), 1, Math.max(1, lease.ttlSeconds()));
+            });
         }
 
         Bucket.Cursor cursor() {
@@ -229,13 +225,12 @@ public final class StoreBackup implements AutoCloseable {
 
                 @Override
                 public @Nullable List<Pair> next() {
-                    if (next == leases.length) {
+                    if (next == leases.size()) {
                         return null;
                     }
                     List<Pair> batch = new ArrayList<>(BATCH_SIZE);
-                    for (int end = Math.min(leases.length, next + BATCH_SIZE); next < end; next++) {
-                        batch.add(new StoredLease(leases[next].id(), leases[next].ttlSeconds(), remainingSeconds[next])
-                                .toPair());
+                    for (int end = Math.min(leases.size(), next + BATCH_SIZE); next < end; next++) {
+                        batch.add(leases.get(next).toPair());
                     }
                     return batch;
                 }

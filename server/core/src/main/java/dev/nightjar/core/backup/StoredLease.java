@@ -8,9 +8,14 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.WireFormat;
 import dev.nightjar.core.bbolt.Bucket.Pair;
+import dev.nightjar.core.lease.Lease;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.util.AbstractList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.function.ToLongFunction;
 
 /**
  * A lease in etcd's {@code leasepb.Lease} encoding.
@@ -22,6 +27,27 @@ record StoredLease(long id, long ttlSeconds, long remainingSeconds) {
     private static final int ID = 1;
     private static final int TTL = 2;
     private static final int REMAINING_TTL = 3;
+
+    /**
+     * Returns a compact copy of leases. A slow backup must not hold the leases themselves, which would keep their keys on
+     * the heap after they are revoked or replaced by a snapshot.
+     */
+    static List<StoredLease> copyOf(Lease[] leases, ToLongFunction<Lease> remainingSeconds) {
+        long[] ids = Arrays.stream(leases).mapToLong(Lease::id).toArray();
+        long[] ttls = Arrays.stream(leases).mapToLong(Lease::ttlSeconds).toArray();
+        long[] remaining = Arrays.stream(leases).mapToLong(remainingSeconds).toArray();
+        return new AbstractList<>() {
+            @Override
+            public StoredLease get(int index) {
+                return new StoredLease(ids[index], ttls[index], remaining[index]);
+            }
+
+            @Override
+            public int size() {
+                return ids.length;
+            }
+        };
+    }
 
     static StoredLease parse(byte[] value) throws IOException {
         long id = 0;

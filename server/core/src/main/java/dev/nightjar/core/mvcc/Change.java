@@ -170,7 +170,7 @@ public final class Change {
         return previousAddress;
     }
 
-    /** Opens a scope on the files that the change was written to; returns null if they have been freed. */
+    /** Opens a scope on the files that the change was written to; returns null if their index has been freed. */
     @Nullable
     ReadScope tryOpenOrigin() {
         return Objects.requireNonNull(origin).tryOpen();

@@ -67,8 +67,9 @@ public final class MvccStore implements AutoCloseable {
      */
     private final Semaphore batchPermit = new Semaphore(1, true);
 
-    /** States that a snapshot has replaced but that still have readers. */
-    private final Set<StoreState> retired = ConcurrentHashMap.newKeySet();
+    // The parts of states that a snapshot has replaced but that still have readers.
+    private final Set<KeyIndex> retiredIndexes = ConcurrentHashMap.newKeySet();
+    private final Set<RecordStore> retiredFiles = ConcurrentHashMap.newKeySet();
 
     /** Frees retired states, because their last reader may be an event loop. */
     private final Executor background;
@@ -165,9 +166,19 @@ public final class MvccStore implements AutoCloseable {
     /** Returns the size of deleted files whose disk space is still held by readers. */
     public long deletedBytes() {
         return state.records.deletedBytes()
-                + retired.stream()
-                        .mapToLong(old -> old.records.sizeBytes() + old.records.deletedBytes())
+                + retiredFiles.stream()
+                        .mapToLong(old -> old.sizeBytes() + old.deletedBytes())
                         .sum();
+    }
+
+    /** Returns the heap of the indexes that snapshots have replaced and that readers still hold. */
+    public long replacedHeapBytes() {
+        return retiredIndexes.stream().mapToLong(KeyIndex::heapBytes).sum();
+    }
+
+    /** Like {@link #replacedHeapBytes}, for the memory off the heap. */
+    public long replacedOffHeapBytes() {
+        return retiredIndexes.stream().mapToLong(KeyIndex::offHeapBytes).sum();
     }
 
     /** Returns the size of the records that are still readable. */
@@ -342,6 +353,7 @@ public final class MvccStore implements AutoCloseable {
     /** Opens the published frames after a Raft index; see {@link Backlog#open}. The caller must close the result. */
     public Backlog.@Nullable Frames openFrames(long afterIndex) {
         ReadScope scope = openScope();
+        scope.releaseIndex();
         Backlog.Frames frames = null;
         try {
             frames =
@@ -589,7 +601,8 @@ public final class MvccStore implements AutoCloseable {
     public void close() throws IOException {
         switchToWriteState();
         try {
-            retired.forEach(this::free); // while the directory is still locked
+            retiredIndexes.forEach(this::freeIndex);
+            retiredFiles.forEach(this::freeFiles); // while the directory is still locked
         } finally {
             writeState.close();
         }
@@ -623,27 +636,37 @@ public final class MvccStore implements AutoCloseable {
         }
     }
 
-    /** Frees a state that new reads can no longer reach, once its last reader has finished. */
+    /** Frees each part of a state that new reads can no longer reach, once its last reader has finished. */
     private void retire(StoreState old) {
         old.rows.releaseTables(); // the heap has room for two sets of leases, and the next snapshot needs it
-        retired.add(old);
-        old.scopes.retire(() -> {
-            try {
-                background.execute(() -> free(old));
-            } catch (RejectedExecutionException e) {
-                LOG.debug("executor is shut down; closing the store will free the replaced state");
-            }
-        });
+        RecordStore files = old.records; // the actions must not keep the whole state reachable
+        retiredIndexes.add(old.index);
+        retiredFiles.add(files);
+        old.scopes.retire(index -> freeLater(() -> freeIndex(index)), () -> freeLater(() -> freeFiles(files)));
     }
 
-    private synchronized void free(StoreState old) {
-        if (retired.contains(old)) {
+    private void freeLater(Runnable free) {
+        try {
+            background.execute(free);
+        } catch (RejectedExecutionException e) {
+            LOG.debug("executor is shut down; closing the store will free the replaced state");
+        }
+    }
+
+    private synchronized void freeIndex(KeyIndex old) {
+        if (retiredIndexes.remove(old)) {
+            old.close();
+        }
+    }
+
+    private synchronized void freeFiles(RecordStore old) {
+        if (retiredFiles.contains(old)) {
             try {
                 old.discard();
             } catch (IOException e) {
                 LOG.atWarn().setCause(e).log("failed to remove the files of a replaced store");
             }
-            retired.remove(old);
+            retiredFiles.remove(old);
         }
     }
 

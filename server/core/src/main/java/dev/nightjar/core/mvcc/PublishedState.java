@@ -28,7 +28,6 @@ final class PublishedState {
     /** Bounds the work of {@link #count} under the read lock to some hundred microseconds. */
     static final int MAX_UNPUBLISHED_KEYS = 16 * 1024;
 
-    private final KeyIndex index;
     private volatile FrameInfo frame;
     private volatile long keyCount;
     private volatile boolean replaced;
@@ -43,8 +42,7 @@ final class PublishedState {
     private final List<byte[]> deletedKeys = new ArrayList<>();
     private volatile boolean unpublishedOverflow;
 
-    PublishedState(KeyIndex index, FrameInfo frame) {
-        this.index = index;
+    PublishedState(FrameInfo frame) {
         this.frame = frame;
     }
 
@@ -66,7 +64,7 @@ final class PublishedState {
     }
 
     /** Makes everything in the index visible to readers. Apply thread only. */
-    void publish(FrameInfo committed) {
+    void publish(KeyIndex index, FrameInfo committed) {
         long stamp = index.lock().writeLock();
         try {
             createdKeys.clear();
@@ -93,7 +91,7 @@ final class PublishedState {
     }
 
     /** Returns the number of published keys in [from, end), or {@link #UNKNOWN_COUNT}. Requires the read lock. */
-    int count(byte[] from, byte @Nullable [] end) {
+    int count(KeyIndex index, byte[] from, byte @Nullable [] end) {
         if (unpublishedOverflow) {
             return UNKNOWN_COUNT;
         }

@@ -13,12 +13,14 @@ import dev.nightjar.core.storage.RefCount;
 import dev.nightjar.core.storage.StoredRecord;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The references that one read holds, comparable to a read transaction in etcd. An open scope keeps the index
- * allocated, even after a snapshot install, and keeps mapped every segment that it has read from. Records read through
- * it are valid until it is closed. Thread-safe.
+ * allocated, even after a snapshot install, until {@link #releaseIndex}. It keeps mapped every segment that it has read
+ * from. Records read through it are valid until it is closed. Thread-safe.
  */
 final class ReadScope implements RangeReader.Source, AutoCloseable {
 
@@ -34,7 +36,11 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
     @GuardedBy("this")
     private boolean closed;
 
-    private ReadScope(Factory factory) {
+    @GuardedBy("this")
+    private boolean holdsIndex;
+
+    private ReadScope(Factory factory, boolean holdsIndex) {
+        this.holdsIndex = holdsIndex;
         this.factory = factory;
     }
 
@@ -44,7 +50,15 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
     }
 
     KeyIndex index() {
-        return factory.index;
+        return Objects.requireNonNull(factory.index, "the index has been freed");
+    }
+
+    /** Keeps only the files from now on, so that a snapshot install can free the index. Idempotent. */
+    synchronized void releaseIndex() {
+        if (holdsIndex) {
+            holdsIndex = false;
+            factory.releaseIndex();
+        }
     }
 
     PublishedState published() {
@@ -58,7 +72,7 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
 
     /** Returns a reader of the published state. */
     RangeReader newReader(RangeQuery query) {
-        return new RangeReader(factory.index, factory.published, this, query);
+        return new RangeReader(index(), factory.published, this, query);
     }
 
     @Override
@@ -73,7 +87,7 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
 
     @Override
     public int countNewest(byte[] from, byte @Nullable [] end) {
-        return factory.published.count(from, end);
+        return factory.published.count(index(), from, end);
     }
 
     /** Returns the records that are readable now. The scope closes the snapshot. */
@@ -106,8 +120,14 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
         return read(locate(key, revision));
     }
 
-    /** Returns the address of a key's record at a revision, or 0. The scope can {@link #read} it until it is closed. */
+    /**
+     * Returns the address of a key's record at a revision, which the scope can {@link #read} until it is closed. Returns
+     * 0 if there is none, or if the index has been freed.
+     */
     long locate(byte[] key, long revision) {
+        if (!factory.indexReferences.tryRetain()) {
+            return 0;
+        }
         long stamp = index().lock().readLock();
         try {
             long address = index().find(key, revision);
@@ -117,6 +137,7 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
             return address;
         } finally {
             index().lock().unlockRead(stamp);
+            factory.releaseIndex();
         }
     }
 
@@ -144,7 +165,7 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
         if (closed) {
             return null;
         }
-        ReadScope shared = factory.open();
+        ReadScope shared = holdsIndex ? factory.open() : factory.newScope(false);
         for (RecordStore.Snapshot snapshot : snapshots) {
             snapshot.retain();
         }
@@ -169,7 +190,8 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
                 factory.records.deletedBytes(),
                 snapshots.stream().mapToLong(RecordStore.Snapshot::deletedBytes).sum());
         if (factory.published.isReplaced()) {
-            return new Retention(0, deletedBytes + factory.records.sizeBytes());
+            long indexBytes = holdsIndex ? index().offHeapBytes() + index().heapBytes() : 0;
+            return new Retention(0, deletedBytes + factory.records.sizeBytes(), indexBytes);
         }
         long compacted = factory.published.compactedRevision();
         long historyBytes = compacted > pinnedRevision
@@ -191,23 +213,30 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
                 snapshots.get(i).close();
             }
             snapshots.clear();
-            factory.release();
+            releaseIndex();
+            factory.releaseFiles();
         }
     }
 
-    /** Opens and counts the scopes of one set of files, so that it can be freed after its last reader. */
+    /** Opens and counts the scopes of one set of files, so that they and their index are freed after their last readers. */
     static final class Factory {
 
         private final RecordStore records;
-        private final KeyIndex index;
         private final Rows rows;
         private final PublishedState published;
         private final RevisionTimes times;
 
-        /** One reference per open scope, plus the store's own until {@link #retire}. */
-        private final RefCount references = new RefCount();
+        /** Null after its last reference, so that the remaining readers do not keep its nodes on the heap. */
+        private volatile @Nullable KeyIndex index;
 
-        private volatile Runnable onLastRelease = () -> {};
+        /** One per scope that holds the index, plus the store's own until {@link #retire}. */
+        private final RefCount indexReferences = new RefCount();
+
+        /** One per open scope, plus one while the index has references. */
+        private final RefCount fileReferences = new RefCount();
+
+        private volatile Consumer<KeyIndex> onIndexUnused = _ -> {};
+        private volatile Runnable onFilesUnused = () -> {};
 
         Factory(RecordStore records, KeyIndex index, Rows rows, PublishedState published, RevisionTimes times) {
             this.times = times;
@@ -225,28 +254,43 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
             return times;
         }
 
-        /** Opens a scope; returns null if the factory has been retired and its last scope closed. */
+        /** Opens a scope; returns null if the factory has been retired and its index freed. */
         @Nullable
         ReadScope tryOpen() {
-            return references.tryRetain() ? new ReadScope(this) : null;
+            return indexReferences.tryRetain() ? newScope(true) : null;
         }
 
-        /** Opens a scope. The caller must hold another one, or otherwise exclude a concurrent {@link #retire}. */
+        /** Opens a scope. The caller must hold the index, or otherwise exclude a concurrent {@link #retire}. */
         ReadScope open() {
-            references.retain();
-            return new ReadScope(this);
+            indexReferences.retain();
+            return newScope(true);
         }
 
-        /** Releases the store's reference. {@code action} runs on the thread that releases the last one. */
-        void retire(Runnable action) {
+        private ReadScope newScope(boolean holdsIndex) {
+            fileReferences.retain();
+            return new ReadScope(this, holdsIndex);
+        }
+
+        /** Releases the store's references. Each action runs on the thread that releases the last one. */
+        void retire(Consumer<KeyIndex> freeIndex, Runnable freeFiles) {
             published.markReplaced();
-            onLastRelease = action;
-            release();
+            onIndexUnused = freeIndex;
+            onFilesUnused = freeFiles;
+            releaseIndex();
         }
 
-        private void release() {
-            if (references.release()) {
-                onLastRelease.run();
+        private void releaseIndex() {
+            if (indexReferences.release()) {
+                KeyIndex unused = Objects.requireNonNull(index);
+                index = null;
+                onIndexUnused.accept(unused);
+                releaseFiles();
+            }
+        }
+
+        private void releaseFiles() {
+            if (fileReferences.release()) {
+                onFilesUnused.run();
             }
         }
     }

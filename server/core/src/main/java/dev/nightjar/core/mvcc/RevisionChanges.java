@@ -15,7 +15,7 @@ public interface RevisionChanges extends PreviousValues, AutoCloseable {
     @Nullable
     Change next();
 
-    /** Rewinds to the first change. */
+    /** Rewinds to the first change, to read the same changes and previous values again. */
     void restart();
 
     /** Returns the heap taken by the addresses of previous values that a segment merge had moved. */

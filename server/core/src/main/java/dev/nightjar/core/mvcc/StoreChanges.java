@@ -100,6 +100,7 @@ final class StoreChanges implements ChangeSource {
     @Override
     public RetainedHistory retainHistory() {
         ReadScope scope = scopes.get();
+        scope.releaseIndex();
         return new RetainedLog(
                 scope, scope.log(), scope.published().compactedRevision(), committedRevision.getAsLong());
     }
@@ -301,6 +302,9 @@ final class StoreChanges implements ChangeSource {
 
         @Override
         public void restart() {
+            if (movedAddresses != null && movedAddresses.isEmpty()) {
+                scope.releaseIndex(); // the first pass has not needed it
+            }
             position = 0;
             cursor = snapshot.cursor(fromRevision, toRevision);
         }
@@ -332,8 +336,8 @@ final class StoreChanges implements ChangeSource {
                 return read.apply(scope.read(page[slot]));
             }
             // Use a separate scope, so that a long response does not accumulate newer snapshots.
-            try (ReadScope lookup = scope.factory().open()) {
-                return read.apply(change.findPrevious(lookup));
+            try (ReadScope lookup = scope.factory().tryOpen()) {
+                return read.apply(lookup == null ? null : change.findPrevious(lookup));
             }
         }
 

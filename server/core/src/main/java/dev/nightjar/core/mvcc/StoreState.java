@@ -55,7 +55,7 @@ final class StoreState {
         this.records = records;
         this.index = index;
         this.rows = rows;
-        published = new PublishedState(index, records.last());
+        published = new PublishedState(records.last());
         scopes = new ReadScope.Factory(records, index, rows, published, times);
         batch = new WriteBatch(records, rows, scopes, changeBytesInUse, beforeFirstWrite, maxListedBytes);
         hashes = new CompactionHashes(scopes, published, records, CompactionHashes.MAX_STORE_BYTES);
@@ -178,7 +178,7 @@ final class StoreState {
 
     void publish() {
         batch.requireCommitted();
-        published.publish(batch.current());
+        published.publish(index, batch.current());
     }
 
     /** Unmaps the files and frees the index without writing anything. */

@@ -101,6 +101,12 @@ public final class Frame {
         }
     }
 
+    /** Discards the records and gives up the buffer that is kept for reuse. */
+    public void shrink() {
+        reset(base);
+        buffer = allocate(FrameFormat.HEADER_BYTES);
+    }
+
     /** Returns the size of the records that are not changes. */
     public long rowBytes() {
         return rowBytes;

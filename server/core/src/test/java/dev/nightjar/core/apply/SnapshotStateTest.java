@@ -14,6 +14,8 @@ import dev.nightjar.api.etcdserverpb.DowngradeRequest;
 import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.core.auth.AuthSnapshot;
+import dev.nightjar.core.backup.BaseRecords;
+import dev.nightjar.core.backup.StoreBackup;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.core.mvcc.RangeQuery;
@@ -85,7 +87,9 @@ class SnapshotStateTest {
         WeakReference<Lease> replaced = new WeakReference<>(follower.lessor.find(1));
         byte[] key = "a".getBytes(StandardCharsets.UTF_8);
 
-        try (ReadView view = follower.store.view(0)) {
+        try (ReadView view = follower.store.view(0);
+                StoreBackup _ = StoreBackup.take(follower.store, follower.registries);
+                BaseRecords _ = BaseRecords.take(follower.store, follower.registries)) {
             install();
             System.gc();
 

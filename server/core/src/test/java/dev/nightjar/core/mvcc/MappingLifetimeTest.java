@@ -23,6 +23,7 @@ import dev.nightjar.core.mvcc.offline.StoreStats;
 import dev.nightjar.core.storage.log.Checkpoint;
 import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
+import java.lang.ref.WeakReference;
 import java.nio.ByteBuffer;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -241,11 +242,51 @@ class MappingLifetimeTest {
     }
 
     @Test
-    void close_unmaps_everything_although_readers_are_open() throws IOException {
+    void readers_of_the_log_do_not_keep_a_replaced_index() throws IOException {
         write(store);
-        RangeCursor ofMergedFiles = store.cursor(all(), ResponseBudget.UNLIMITED);
-        overwriteAndMerge();
-        RangeCursor ofReplacedState = store.cursor(all(), ResponseBudget.UNLIMITED);
+        write(store);
+        var index = new WeakReference<>(store.state().index);
+        try (ChangeSource.RetainedHistory kept = store.changes().retainHistory();
+                RevisionChanges response =
+                        Objects.requireNonNull(store.changes().revisions(3, 3));
+                var frames = Objects.requireNonNull(store.openFrames(0))) {
+            response.restart();
+            installCompactedSnapshot();
+
+            System.gc();
+            assertThat(index.get()).isNull();
+            assertThat(response.retention().indexBytes()).isZero();
+            assertThat(response.previous(Objects.requireNonNull(response.next())))
+                    .endsWith(bytes(value(2)));
+            assertThat(frames.nextFrame()).isNotNull();
+            long end = kept.scan(3, 3, change -> {
+                assertValue(change);
+                assertThat(kept.previous(change)).endsWith(bytes(value(2)));
+                return true;
+            });
+            assertThat(end).isEqualTo(4);
+        }
+        assertThat(store.deletedBytes()).isZero();
+    }
+
+    @Test
+    void readers_of_a_replaced_index_report_it_until_the_last_is_closed() throws IOException {
+        write(store);
+        try (ReadView view = store.view(0);
+                PinnedHistory history = PinnedHistory.of(store);
+                RangeCursor cursor = store.cursor(all(), ResponseBudget.UNLIMITED)) {
+            assertThat(view.retention().indexBytes()).isZero();
+            installCompactedSnapshot();
+
+            assertThat(store.replacedOffHeapBytes()).isPositive();
+            assertThat(List.of(view.retention(), history.retention(), cursor.retention()))
+                    .extracting(Retention::indexBytes)
+                    .containsOnly(store.replacedOffHeapBytes() + store.replacedHeapBytes());
+        }
+        assertThat(store.replacedOffHeapBytes()).isZero();
+    }
+
+    private void installCompactedSnapshot() throws IOException {
         try (MvccStore leader = open(elsewhere.resolve("leader"), Runnable::run)) {
             for (int i = 0; i < 6; i++) {
                 write(leader);
@@ -254,6 +295,15 @@ class MappingLifetimeTest {
             store.install(checkpointOf(leader));
             store.publish();
         }
+    }
+
+    @Test
+    void close_unmaps_everything_although_readers_are_open() throws IOException {
+        write(store);
+        RangeCursor ofMergedFiles = store.cursor(all(), ResponseBudget.UNLIMITED);
+        overwriteAndMerge();
+        RangeCursor ofReplacedState = store.cursor(all(), ResponseBudget.UNLIMITED);
+        installCompactedSnapshot();
         RangeCursor current = store.cursor(all(), ResponseBudget.UNLIMITED);
 
         store.close();

@@ -420,7 +420,14 @@ public final class Node implements AutoCloseable {
     private void updateMemoryUse() {
         stateLimit.tick();
         long unreservedBytes = Math.max(0, responseBudget.usedBytes() - pool.used(Resource.HEAP, Use.CURSORS));
-        pool.setServerUse(Resource.HEAP, Use.CACHES, watches.limitHistory(pool.free(Resource.HEAP)) + unreservedBytes);
+        long freeHeapBytes = pool.free(Resource.HEAP);
+        long replacedBytes = retentionLimiter.limitReplacedIndexes(store.replacedHeapBytes(), freeHeapBytes);
+        pool.setServerUse(
+                Resource.HEAP, Use.CACHES, watches.limitHistory(freeHeapBytes) + unreservedBytes + replacedBytes);
+        pool.setServerUse(
+                Resource.OFF_HEAP,
+                Use.CACHES,
+                retentionLimiter.limitReplacedIndexes(store.replacedOffHeapBytes(), pool.free(Resource.OFF_HEAP)));
     }
 
     /** Stops only this member, because a {@code CORRUPT} alarm would block writes on the healthy members too. */

@@ -24,7 +24,7 @@ public enum Use {
     /** The addresses that a read has buffered or sorted. */
     CURSORS(false),
     RESPONSES(false),
-    /** Recent changes and the send queues of watch streams, which only save work. */
+    /** What gives way in a shortage: recent changes, the send queues of watch streams, and replaced indexes. */
     CACHES(false);
 
     /** Whether waiting does not free it. */

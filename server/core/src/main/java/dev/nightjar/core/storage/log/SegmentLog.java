@@ -537,6 +537,7 @@ public final class SegmentLog implements RecordStore {
             directory.switchTo(next.segments.dataDirectory());
             next.isPendingReplacement = false;
             syncer.markReplaced();
+            frame.shrink(); // readers may keep this log for a long time
             segments.closeFiles();
             if (options.files.locksMappedFiles()) {
                 deleteOnDiscard = true;

@@ -172,6 +172,7 @@ final class SegmentMerger {
     void abort() throws IOException {
         Segment unfinished = state == State.COPYING ? target : null;
         reset();
+        frame.shrink();
         if (unfinished != null) {
             segments.discard(unfinished);
         }
@@ -181,6 +182,7 @@ final class SegmentMerger {
         state = State.IDLE;
         sources = List.of();
         target = null;
+        moves = new long[2];
         moveCount = 0;
         movedCount = 0;
     }

@@ -68,6 +68,24 @@ public final class RetentionLimiter {
         evictAbove(new Retention(limit.historyBytes(), maxResponseBytes), reads, deletedBytes);
     }
 
+    /**
+     * Evicts the readers of replaced indexes if those take more than half of the memory that they leave free.
+     *
+     * @param heldBytes what the indexes take of one kind of memory
+     * @return how much of that to charge; an excess is about to be freed, and must not make others wait
+     */
+    public long limitReplacedIndexes(long heldBytes, long freeBytes) {
+        long limitBytes = Math.max(0, freeBytes / 2);
+        if (heldBytes > limitBytes) {
+            for (TrackedRead read : reads) {
+                if (read.retention.get().indexBytes() > 0) {
+                    read.eventLoop.execute(read::evict);
+                }
+            }
+        }
+        return Math.min(heldBytes, limitBytes);
+    }
+
     private static void evictAbove(Retention limit, Collection<TrackedRead> reads, long deletedBytes) {
         Map<TrackedRead, Retention> holders = new HashMap<>();
         long heldBytes = 0;
@@ -118,6 +136,7 @@ public final class RetentionLimiter {
                         .addKeyValue("rpc", reader.rpc())
                         .addKeyValue("history-bytes", retained.historyBytes())
                         .addKeyValue("deleted-file-bytes", retained.deletedBytes())
+                        .addKeyValue("replaced-index-bytes", retained.indexBytes())
                         .log("evicting a slow reader that retains compacted data");
             }
             onEvicted.run();

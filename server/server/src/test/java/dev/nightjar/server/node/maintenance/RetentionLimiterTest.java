@@ -28,6 +28,22 @@ final class RetentionLimiterTest {
     }
 
     @Test
+    void reader_of_a_replaced_index_is_charged_and_gives_way_when_memory_is_short() {
+        register("files only", 0, 10);
+        limiter.register(
+                        Runnable::run,
+                        () -> new RetentionLimiter.Client("address", "user", "rpc"),
+                        () -> Retention.NONE.max(new Retention(0, 10, 100)),
+                        () -> evicted.add("index"))
+                .markNotResumable();
+        assertThat(limiter.limitReplacedIndexes(100, 200)).isEqualTo(100);
+        assertThat(evicted).isEmpty();
+        assertThat(limiter.limitReplacedIndexes(100, 199)).isEqualTo(99);
+        assertThat(evicted).containsExactly("index");
+        assertThat(limiter.limitReplacedIndexes(100, -10)).isZero();
+    }
+
+    @Test
     void only_open_reads_above_the_history_limit_are_evicted_and_only_once() {
         register("cheap", 100, 0);
         register("costly", 101, 0);
