@@ -23,6 +23,9 @@ public final class CapacityScenario implements Scenario {
     /** Leaves room for other files below a limit of 20,000 descriptors. */
     private static final int MAX_CONNECTIONS = 16_000;
 
+    /** Enough for 512 MiB only. Filling more memory with revisions would take hours. */
+    private static final int MAX_REVISIONS = 60_000_000;
+
     private static final ClusterSpec ONE = ClusterSpec.of(1);
 
     /** Lifts the quota, and keeps etcd's in-memory Raft log of large transactions from counting against it. */
@@ -65,13 +68,13 @@ public final class CapacityScenario implements Scenario {
                     cluster -> new Fleet(cluster, WATCHERS_PER_STREAM, false)),
             new Sweep("Leases with a key", ONE, 10_000, 1.2, 10_000_000, Dimension.Leases::new),
             new Sweep("Keys", ONE, 10_000, 1.2, 20_000_000, Dimension.Keys::new),
-            new Sweep("Revisions", ONE.withFlags(HISTORY_FLAGS), 100_000, 1.1, 60_000_000, Dimension.Revisions::new),
+            new Sweep("Revisions", ONE.withFlags(HISTORY_FLAGS), 100_000, 1.1, MAX_REVISIONS, Dimension.Revisions::new),
             new Sweep(
                     "Revisions on three members",
                     ClusterSpec.of(3).withFlags(HISTORY_FLAGS),
                     100_000,
                     1.1,
-                    60_000_000,
+                    MAX_REVISIONS,
                     Dimension.Revisions::new),
             new Sweep("Simultaneous puts of 1 MB", ONE, 16, 2, 1024, Dimension.Puts::new),
             new Sweep("Simultaneous logins", ONE.withFlags("--bcrypt-cost=4"), 250, 2, 32_000, Dimension.Logins::new));
@@ -105,6 +108,9 @@ public final class CapacityScenario implements Scenario {
     public void run(Trial trial) throws IOException, InterruptedException {
         for (int limitMib : trial.scale().pick(List.of(512), List.of(512, 2048))) {
             for (Sweep sweep : SWEEPS) {
+                if (limitMib > 512 && sweep.last == MAX_REVISIONS) {
+                    continue;
+                }
                 try (Cluster cluster = trial.open(sweep.spec.withMemoryLimit(limitMib))) {
                     Dimension load = sweep.load.create(cluster);
                     try {
