@@ -54,7 +54,9 @@ public record StateSize(long heapBytes, long indexBytes) {
         long histories = Math.min(olderRevisions, sample.leased.size() * sample.divisor);
         return new StateSize(
                 LeaseTable.minHeapBytes(leases[0], leasedKeys) + heap * sample.divisor,
-                index * sample.divisor + histories * KeyIndex.DELETE_BYTES + olderRevisions * KeyIndex.MIN_REVISION_BYTES);
+                index * sample.divisor
+                        + histories * KeyIndex.DELETE_BYTES
+                        + olderRevisions * KeyIndex.MIN_REVISION_BYTES);
     }
 
     /** The keys whose hash is a multiple of a divisor, which grows as needed. */

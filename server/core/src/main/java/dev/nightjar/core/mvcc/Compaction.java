@@ -225,6 +225,11 @@ public final class Compaction implements RecordStore.MergeIndex {
         }
     }
 
+    /** Frees some of the index memory that writes and merges have vacated. */
+    public synchronized void freeIndexMemory() {
+        index.freeMemory(SLABS_PER_STEP);
+    }
+
     /** Runs an action while no step changes the index. */
     synchronized void runPaused(Runnable action) {
         action.run();

@@ -166,6 +166,7 @@ public final class MvccStore implements AutoCloseable {
     /** Returns the size of deleted files whose disk space is still held by readers. */
     public long deletedBytes() {
         return state.records.deletedBytes()
+                + retiredIndexes.stream().mapToLong(KeyIndex::spilledBytes).sum()
                 + retiredFiles.stream()
                         .mapToLong(old -> old.sizeBytes() + old.deletedBytes())
                         .sum();
@@ -178,7 +179,7 @@ public final class MvccStore implements AutoCloseable {
 
     /** Like {@link #replacedHeapBytes}, for the memory off the heap. */
     public long replacedOffHeapBytes() {
-        return retiredIndexes.stream().mapToLong(KeyIndex::offHeapBytes).sum();
+        return retiredIndexes.stream().mapToLong(KeyIndex::nativeBytes).sum();
     }
 
     /** Returns the size of the records that are still readable. */

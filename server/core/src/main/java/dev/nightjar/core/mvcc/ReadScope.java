@@ -190,8 +190,9 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
                 factory.records.deletedBytes(),
                 snapshots.stream().mapToLong(RecordStore.Snapshot::deletedBytes).sum());
         if (factory.published.isReplaced()) {
-            long indexBytes = holdsIndex ? index().offHeapBytes() + index().heapBytes() : 0;
-            return new Retention(0, deletedBytes + factory.records.sizeBytes(), indexBytes);
+            long indexBytes = holdsIndex ? index().nativeBytes() + index().heapBytes() : 0;
+            long spilledBytes = holdsIndex ? index().spilledBytes() : 0;
+            return new Retention(0, deletedBytes + factory.records.sizeBytes() + spilledBytes, indexBytes);
         }
         long compacted = factory.published.compactedRevision();
         long historyBytes = compacted > pinnedRevision

@@ -16,11 +16,8 @@ import dev.nightjar.core.storage.IndexSnapshotWriter;
 import dev.nightjar.core.storage.RecordStore;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicLong;
-import org.jspecify.annotations.Nullable;
 
 /**
  * One set of store files together with the in-memory structures built from it. This class wires those parts together
@@ -46,9 +43,6 @@ final class StoreState {
 
     /** Size of the change records that have not been dropped by compaction. */
     private final AtomicLong changeBytesInUse = new AtomicLong();
-
-    /** Owns the mapping that the index has been moved to, if any. */
-    private volatile @Nullable Arena spilledIndex;
 
     private StoreState(RecordStore records, KeyIndex index, Rows rows, Runnable beforeFirstWrite, long maxListedBytes) {
         this.maxListedBytes = maxListedBytes;
@@ -134,35 +128,13 @@ final class StoreState {
             throw new IOException("the snapshot in " + checkpoint + " is not newer than the store: it ends at " + next
                     + ", the store at " + current);
         }
-        spillIndex();
+        // Memory need not hold two large indexes.
+        compaction.runPaused(() -> index.spill(arena -> records.allocateFileBacked(arena, index.offHeapBytes())));
         try {
             return open(successor, beforeFirstWrite, maxListedBytes, tables);
         } catch (IOException e) {
-            unspillIndex();
+            compaction.runPaused(index::unspill);
             throw e;
-        }
-    }
-
-    /** Moves a large index to a temporary file, where it still serves reads, so that memory need not hold two. */
-    private void spillIndex() {
-        compaction.runPaused(() -> {
-            Arena arena = Arena.ofShared();
-            MemorySegment file = records.allocateFileBacked(arena, index.offHeapBytes());
-            if (file == null) {
-                arena.close();
-            } else {
-                spilledIndex = arena;
-                index.moveTo(file);
-            }
-        });
-    }
-
-    private void unspillIndex() {
-        Arena arena = spilledIndex;
-        if (arena != null) {
-            compaction.runPaused(() -> index.moveTo(null));
-            spilledIndex = null;
-            arena.close();
         }
     }
 
@@ -183,16 +155,14 @@ final class StoreState {
 
     /** Unmaps the files and frees the index without writing anything. */
     void discard() throws IOException {
-        try (Arena _ = spilledIndex;
-                index) {
+        try (index) {
             records.discard();
         }
     }
 
     /** Persists the applied index and, if worthwhile, an index snapshot; then frees everything. */
     void close() throws IOException {
-        try (Arena _ = spilledIndex;
-                index;
+        try (index;
                 records) {
             if (batch.isCommitted()) {
                 batch.recordAppliedIndex();

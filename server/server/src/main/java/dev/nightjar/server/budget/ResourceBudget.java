@@ -4,9 +4,9 @@
  */
 package dev.nightjar.server.budget;
 
-import dev.nightjar.core.mvcc.index.KeyIndex;
 import com.sun.management.UnixOperatingSystemMXBean;
 import dev.nightjar.core.backup.StateSize;
+import dev.nightjar.core.mvcc.index.KeyIndex;
 import dev.nightjar.wire.memory.Resource;
 import dev.nightjar.wire.memory.ResourcePool;
 import io.netty.util.internal.PlatformDependent;
@@ -134,7 +134,9 @@ public record ResourceBudget(long heapBytes, long offHeapBytes) {
      * holds the old and the new leases while it installs a snapshot, and because any user can fill it with leases.
      */
     public static long stateLimit(ResourcePool pool, Resource resource) {
-        return resource == Resource.HEAP ? pool.limit(resource) / 2 : Math.min(pool.stateLimit(resource), KeyIndex.MAX_BYTES);
+        return resource == Resource.HEAP
+                ? pool.limit(resource) / 2
+                : Math.min(pool.stateLimit(resource), KeyIndex.MAX_BYTES);
     }
 
     /** Returns why a member could not take writes after an import, or null if it could. */

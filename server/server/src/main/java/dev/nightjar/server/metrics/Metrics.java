@@ -114,8 +114,8 @@ public final class Metrics {
             registry.callbackGauge("etcd_mvcc_db_total_size_in_bytes", "Size of the store on disk.");
     final CallbackMetric dbTotalSizeInUse =
             registry.callbackGauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Size of the live data in the store.");
-    final CallbackMetric indexBytes =
-            registry.callbackGauge("nightjar_store_index_bytes", "Off-heap memory of the key index, with a reserve for deleting all keys.");
+    final CallbackMetric indexBytes = registry.callbackGauge(
+            "nightjar_store_index_bytes", "Off-heap memory of the key index, with a reserve for deleting all keys.");
     final CallbackMetric deletedBytes = registry.callbackGauge(
             "nightjar_store_removed_bytes", "Disk space held by deleted files that are still in use by readers.");
     public final CallbackMetric scrubbedBytes =

@@ -393,6 +393,7 @@ public final class Node implements AutoCloseable {
                 watchdogMillis,
                 () -> quota.checkAdditions(counts.puts.sum() + counts.leasesGranted.sum(), ticker));
         repeat(ticker, TICK_MILLIS, this::updateMemoryUse);
+        repeat(ticker, TICK_MILLIS, () -> maintenance.onIndexUsage(stateLimit.usage(Resource.OFF_HEAP)));
         repeat(ticker, TICK_MILLIS, () -> quota.checkReaders(retentionLimiter));
         repeat(ticker, TIMEOUT_CHECK_MILLIS, proposer::expirePending);
         repeat(ticker, TICK_MILLIS, proposer::retryPending);

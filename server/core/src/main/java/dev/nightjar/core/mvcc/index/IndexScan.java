@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  */
 public abstract class IndexScan {
 
-    /** Entries visited per lock acquisition: about 10 microseconds of work. */
+    /** Entries visited per lock acquisition: about 10 microseconds of work, or some hundred in long histories. */
     public static final int CHUNK_ENTRIES = 512;
 
     private final KeyIndex index;
@@ -138,12 +138,9 @@ public abstract class IndexScan {
             return index.wordAt(page, slot, revision);
         }
 
-        long addressAt(long revision) {
-            return index.addressAt(page, slot, revision);
-        }
-
-        int lengthAt(long revision) {
-            return index.lengthAt(page, slot, revision);
+        /** Returns the newest of the key's older changes at or below a revision, or null. */
+        KeyHistory.@Nullable Change olderChangeAt(long revision) {
+            return index.history().floor(index.pages().history(page, slot), revision);
         }
     }
 }

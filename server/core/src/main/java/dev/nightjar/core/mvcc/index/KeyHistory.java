@@ -11,7 +11,8 @@ import dev.nightjar.core.storage.RecordAddress;
 import dev.nightjar.core.storage.Varint;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.util.Arrays;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.IntUnaryOperator;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
@@ -26,9 +27,9 @@ import org.jspecify.annotations.Nullable;
  * if it is empty, and each method that changes a list returns its new id.
  *
  * <pre>
- *   node    0  size in bytes (2)   2  height (1)   3  zero (1)      4  ids of the children, oldest first (4 each)
- *   chunk   0  size in bytes (2)   2  zero (1)     3  changes (1)   4  stride (4)
- *           8  change word (8)    16  address (8)                  24  deltas, newest first
+ *   node    0  size in bytes (2)   2  height (2)     4  ids of the children, oldest first (4 each)
+ *   chunk   0  size in bytes (2)   2  zero (2)       4  stride (4)
+ *           8  change word (8)    16  address (8)   24  deltas, newest first
  *   delta   varint          difference of the revisions * 2, plus 1 if the attributes differ
  *           zigzag varint   difference of the addresses - difference of the revisions * stride
  *           2 bytes         the word's {@linkplain ChangeWord#attributes attributes}, only if they differ
@@ -51,7 +52,6 @@ final class KeyHistory {
 
     // Offsets of the fields; the size is at 0.
     private static final int HEIGHT = 2;
-    private static final int CHANGES = 3;
     private static final int STRIDE = 4;
     private static final int WORD = 8;
     private static final int ADDRESS = 16;
@@ -95,9 +95,8 @@ final class KeyHistory {
         long last = list == 0 ? Long.MIN_VALUE : Math.min(to, newestRevision(list));
         for (long next = from; next <= last; ) {
             int chunk = chunkFor(list, next);
-            Change[] changes = decode(chunk, next);
-            for (int i = changes.length - 1; i >= 0 && changes[i].revision() <= to; i--) {
-                if (!visitor.visit(changes[i].word, changes[i].address)) {
+            for (Change change : decode(chunk, next, to).reversed()) {
+                if (!visitor.visit(change.word, change.address)) {
                     return false;
                 }
             }
@@ -119,7 +118,7 @@ final class KeyHistory {
     }
 
     boolean isChunk(int block) {
-        return getByte(block, HEIGHT) == 0;
+        return height(block) == 0;
     }
 
     // ---- writes
@@ -131,7 +130,7 @@ final class KeyHistory {
             return appended;
         }
         int chunk = newBlock(CHUNK_HEADER_BYTES, 0);
-        setHeader(chunk, 1, 0, new Change(word, address));
+        setHeader(chunk, 0, new Change(word, address));
         return appendChunk(list, chunk);
     }
 
@@ -148,9 +147,8 @@ final class KeyHistory {
         ChunkReader reader = reader(block);
         Change older = reader.change();
         Change newer = new Change(word, address);
-        int changes = getByte(block, CHANGES);
-        int stride = changes == 1 ? strideOf(newer, older) : reader.stride;
-        setHeader(block, changes + 1, stride, newer);
+        int stride = size(block) == CHUNK_HEADER_BYTES ? strideOf(List.of(newer, older)) : reader.stride;
+        setHeader(block, stride, newer);
         putDelta(newer, older, stride);
         return splice(block, CHUNK_HEADER_BYTES, CHUNK_HEADER_BYTES);
     }
@@ -164,9 +162,9 @@ final class KeyHistory {
     private int setAddressInChunk(int chunk, long revision, long address) {
         if (newestRevision(chunk) == revision) {
             // Records move in revision order, so the others have moved already, and the stride may no longer suit them.
-            Change[] changes = decode(chunk, 0);
-            changes[0] = new Change(changes[0].word, address);
-            return encode(chunk, changes, changes.length);
+            List<Change> changes = decode(chunk, 0, revision);
+            changes.set(0, new Change(changes.getFirst().word, address));
+            return encode(chunk, changes);
         }
         ChunkReader reader = reader(chunk);
         long newerWord;
@@ -199,16 +197,15 @@ final class KeyHistory {
     }
 
     private int dropFromChunk(int chunk, long belowRevision, LongConsumer onDropped) {
-        Change[] changes = decode(chunk, 0);
-        int kept = changes.length;
-        while (kept > 0 && changes[kept - 1].revision() < belowRevision) {
-            onDropped.accept(changes[--kept].address);
+        List<Change> changes = decode(chunk, 0, Long.MAX_VALUE);
+        while (!changes.isEmpty() && changes.getLast().revision() < belowRevision) {
+            onDropped.accept(changes.removeLast().address);
         }
-        if (kept == 0) {
+        if (changes.isEmpty()) {
             allocator.free(chunk);
             return 0;
         }
-        return kept == changes.length ? chunk : encode(chunk, changes, kept);
+        return encode(chunk, changes);
     }
 
     /** {@linkplain SlabAllocator#defragment Defragments} the {@linkplain #chunkFor chunk for} a revision, and its ancestors. */
@@ -237,7 +234,7 @@ final class KeyHistory {
     int readChunk(int list, ByteBuffer source) {
         int position = source.position();
         int size = source.getShort(position);
-        if (size < CHUNK_HEADER_BYTES || source.get(position + HEIGHT) != 0) {
+        if (size < CHUNK_HEADER_BYTES || source.getShort(position + HEIGHT) != 0) {
             throw new IllegalStateException("not the copy of a chunk");
         }
         int chunk = allocator.allocate(size);
@@ -287,7 +284,7 @@ final class KeyHistory {
             return 0;
         }
         child = chunk;
-        while (getByte(child, HEIGHT) < getByte(block, HEIGHT) - 1) {
+        while (height(child) < height(block) - 1) {
             child = newParent(child);
         }
         pending.putInt(child);
@@ -295,7 +292,7 @@ final class KeyHistory {
     }
 
     private int newParent(int child) {
-        return setChild(newBlock(childOffset(1), getByte(child, HEIGHT) + 1), 0, child);
+        return setChild(newBlock(childOffset(1), height(child) + 1), 0, child);
     }
 
     /** Returns the position of the first child that has a change at or above a revision, or else of the last one. */
@@ -332,35 +329,36 @@ final class KeyHistory {
 
     // ---- chunks
 
-    /** Returns a chunk's changes at or above a revision, newest first. There must be one. */
-    private Change[] decode(int chunk, long fromRevision) {
-        Change[] changes = new Change[getByte(chunk, CHANGES)];
+    /** Returns a chunk's changes from one revision to another, inclusive, newest first. */
+    private List<Change> decode(int chunk, long from, long to) {
+        List<Change> changes = new ArrayList<>();
         ChunkReader reader = reader(chunk);
-        int count = 0;
-        do {
-            changes[count++] = reader.change();
-        } while (reader.next() && reader.revision() >= fromRevision);
-        return count == changes.length ? changes : Arrays.copyOf(changes, count);
+        for (boolean more = reader.seek(to); more && reader.revision() >= from; more = reader.next()) {
+            changes.add(reader.change());
+        }
+        return changes;
     }
 
-    /** Replaces the content of a chunk with the first {@code count} changes. */
-    private int encode(int chunk, Change[] changes, int count) {
+    /** Replaces the content of a chunk with changes that are given newest first. */
+    private int encode(int chunk, List<Change> changes) {
         int stride = strideOf(changes);
-        setHeader(chunk, count, stride, changes[0]);
-        for (int i = 1; i < count; i++) {
-            putDelta(changes[i - 1], changes[i], stride);
+        setHeader(chunk, stride, changes.getFirst());
+        for (int i = 1; i < changes.size(); i++) {
+            putDelta(changes.get(i - 1), changes.get(i), stride);
         }
         return splice(chunk, CHUNK_HEADER_BYTES, size(chunk));
     }
 
     /** Returns the mean bytes per revision between neighboring changes in the same file. They are given newest first. */
-    private static int strideOf(Change... changes) {
+    private static int strideOf(List<Change> changes) {
         long bytes = 0;
         long revisions = 0;
-        for (int i = 1; i < changes.length; i++) {
-            if (RecordAddress.fileId(changes[i - 1].address) == RecordAddress.fileId(changes[i].address)) {
-                bytes += changes[i - 1].address - changes[i].address;
-                revisions += changes[i - 1].revision() - changes[i].revision();
+        for (int i = 1; i < changes.size(); i++) {
+            Change newer = changes.get(i - 1);
+            Change older = changes.get(i);
+            if (RecordAddress.fileId(newer.address) == RecordAddress.fileId(older.address)) {
+                bytes += newer.address - older.address;
+                revisions += newer.revision() - older.revision();
             }
         }
         return revisions == 0 ? 0 : (int) ((bytes + revisions / 2) / revisions);
@@ -380,11 +378,10 @@ final class KeyHistory {
         pending.position(Varint.write(pending, pending.position(), value));
     }
 
-    private void setHeader(int chunk, int changes, int stride, Change newest) {
+    private void setHeader(int chunk, int stride, Change newest) {
         int base = SlabAllocator.offset(chunk);
         allocator
                 .buffer(chunk)
-                .put(base + CHANGES, (byte) changes)
                 .putInt(base + STRIDE, stride)
                 .putLong(base + WORD, newest.word)
                 .putLong(base + ADDRESS, newest.address);
@@ -481,7 +478,7 @@ final class KeyHistory {
         return size < oldSize ? allocator.resize(target, size) : target;
     }
 
-    private int getByte(int block, int field) {
-        return Byte.toUnsignedInt(allocator.buffer(block).get(SlabAllocator.offset(block) + field));
+    private int height(int block) {
+        return allocator.buffer(block).getShort(SlabAllocator.offset(block) + HEIGHT);
     }
 }

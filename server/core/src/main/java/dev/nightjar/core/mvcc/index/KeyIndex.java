@@ -4,9 +4,11 @@
  */
 package dev.nightjar.core.mvcc.index;
 
+import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.List;
 import java.util.concurrent.locks.StampedLock;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -97,7 +99,7 @@ public final class KeyIndex implements AutoCloseable {
         return allocator.memoryBytes();
     }
 
-    /** Frees some of the memory that a compaction has vacated, and returns whether more may be left. Acquires the lock itself. */
+    /** Frees some of the memory that is no longer used, and returns whether more may be left. Acquires the lock itself. */
     public boolean freeMemory(int maxSlabs) {
         for (int i = 0; i < maxSlabs; i++) {
             if (!allocator.freeEmptySlab()) {
@@ -108,14 +110,28 @@ public final class KeyIndex implements AutoCloseable {
     }
 
     /**
-     * Moves the off-heap part of the index, and frees its memory. Reads may go on meanwhile, but changes may not. Acquires
-     * the lock itself.
+     * Moves the off-heap part of the index to a mapped file, and frees its memory. Reads may go on meanwhile, but changes may
+     * not. Acquires the lock itself.
      *
-     * @param target at least {@link #offHeapBytes} that stay valid until the index is closed or moved again; null for
-     *     newly allocated memory
+     * @param mapper maps {@link #offHeapBytes} in the given arena, or returns null to leave the index in memory
      */
-    public void moveTo(@Nullable MemorySegment target) {
-        allocator.moveTo(target);
+    public void spill(Function<Arena, @Nullable MemorySegment> mapper) {
+        allocator.spill(mapper);
+    }
+
+    /** Reverses {@link #spill}, under the same conditions. */
+    public void unspill() {
+        allocator.unspill();
+    }
+
+    /** Returns {@link #offHeapBytes}, or 0 if they are {@linkplain #spill in a file}. Needs no lock. */
+    public long nativeBytes() {
+        return allocator.isSpilled() ? 0 : offHeapBytes();
+    }
+
+    /** Returns {@link #offHeapBytes} if they are in a file, or else 0. Needs no lock. */
+    public long spilledBytes() {
+        return allocator.isSpilled() ? offHeapBytes() : 0;
     }
 
     IndexDefragmenter newDefragmenter() {
@@ -350,18 +366,13 @@ public final class KeyIndex implements AutoCloseable {
     }
 
     /** Returns the address of an entry's record at a revision, or 0 if the key does not exist at that revision. */
-    long addressAt(int page, int slot, long revision) {
+    private long addressAt(int page, int slot, long revision) {
         long word = pages.word(page, slot);
         if (ChangeWord.revision(word) <= revision) {
             return ChangeWord.isTombstone(word) ? 0 : pages.address(page, slot);
         }
         KeyHistory.Change older = history.floor(pages.history(page, slot), revision);
         return older == null || ChangeWord.isTombstone(older.word()) ? 0 : older.address();
-    }
-
-    /** Returns the body length of the record at {@link #addressAt}, or 0 if it is unknown. */
-    int lengthAt(int page, int slot, long revision) {
-        return ChangeWord.length(wordAt(page, slot, revision));
     }
 
     /** Returns the id of a key's history list, or 0 if it has none. */

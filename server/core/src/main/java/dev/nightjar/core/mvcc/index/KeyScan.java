@@ -99,8 +99,17 @@ public final class KeyScan extends IndexScan {
     @Override
     protected void visit(Entry entry) {
         long readRevision = readsNextRevision != null && readsNextRevision.test(entry.key()) ? revision + 1 : revision;
-        long address = entry.addressAt(readRevision);
-        if (address == 0) {
+        long word = entry.word();
+        long address = entry.address();
+        if (ChangeWord.revision(word) > readRevision) {
+            KeyHistory.Change older = entry.olderChangeAt(readRevision);
+            if (older == null) {
+                return;
+            }
+            word = older.word();
+            address = older.address();
+        }
+        if (ChangeWord.isTombstone(word)) {
             return;
         }
         count++;
@@ -112,7 +121,7 @@ public final class KeyScan extends IndexScan {
             lengths = Arrays.copyOf(lengths, 2 * size);
         }
         addresses[size] = address;
-        lengths[size] = entry.lengthAt(readRevision);
+        lengths[size] = ChangeWord.length(word);
         hasAllLengths &= lengths[size] > 0;
         if (collectsKeys) {
             if (size >= keys.length) {

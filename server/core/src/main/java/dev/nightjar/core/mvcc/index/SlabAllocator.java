@@ -11,6 +11,7 @@ import java.nio.ByteOrder;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.concurrent.locks.Lock;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -80,6 +81,9 @@ final class SlabAllocator implements AutoCloseable {
     private final BitSet emptySlabs = new BitSet();
     private Slab[] slabs = new Slab[0];
     private volatile int slabCount;
+
+    /** Owns the file that the slabs have been spilled to, if any. */
+    private volatile @Nullable Arena fileArena;
 
     SlabAllocator(Lock writeLock) {
         this.writeLock = writeLock;
@@ -228,8 +232,40 @@ final class SlabAllocator implements AutoCloseable {
         return true;
     }
 
-    /** See {@link KeyIndex#moveTo}. */
-    void moveTo(@Nullable MemorySegment target) {
+    /** See {@link KeyIndex#spill}. */
+    void spill(Function<Arena, @Nullable MemorySegment> mapper) {
+        if (isSpilled()) {
+            return;
+        }
+        Arena arena = Arena.ofShared();
+        MemorySegment file = mapper.apply(arena);
+        if (file == null) {
+            arena.close();
+        } else {
+            fileArena = arena;
+            moveTo(file);
+        }
+    }
+
+    void unspill() {
+        if (isSpilled()) {
+            moveTo(null);
+            closeFile();
+        }
+    }
+
+    /** Needs no lock. */
+    boolean isSpilled() {
+        return fileArena != null;
+    }
+
+    private void closeFile() {
+        closeArena(fileArena);
+        fileArena = null;
+    }
+
+    /** Moves the slabs one by one to the target, or to memory of their own if it is null. */
+    private void moveTo(@Nullable MemorySegment target) {
         long offset = 0;
         for (int number : allocatedSlabs.stream().toArray()) {
             Arena arena = null;
@@ -270,5 +306,6 @@ final class SlabAllocator implements AutoCloseable {
         allocatedSlabs.clear();
         emptySlabs.clear();
         slabCount = 0;
+        closeFile();
     }
 }

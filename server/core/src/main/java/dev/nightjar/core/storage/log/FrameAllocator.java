@@ -44,15 +44,18 @@ final class FrameAllocator implements Frame.Allocator {
 
     @Override
     public MemorySegment allocate(Arena arena, long bytes) {
-        MemorySegment fileBacked = allocateFileBacked(arena, bytes);
+        MemorySegment fileBacked = allocateFileBacked(arena, bytes, FREE_SPACE_FACTOR * bytes);
         return fileBacked == null ? arena.allocate(bytes) : fileBacked;
     }
 
-    /** Returns null if the buffer is small, or the disk cannot take it. */
+    /** Returns null if the buffer is small, or if the disk fails or has too little free space. */
     @Nullable
-    MemorySegment allocateFileBacked(Arena arena, long bytes) {
-        if (bytes > maxNativeBytes && files.usableBytes(directory) / FREE_SPACE_FACTOR >= bytes) {
+    MemorySegment allocateFileBacked(Arena arena, long bytes, long minFreeBytes) {
+        if (bytes > maxNativeBytes) {
             try {
+                if (files.usableBytes(directory) < minFreeBytes) {
+                    throw new IOException("the disk has less than " + minFreeBytes + " bytes free");
+                }
                 return files.allocateFileBacked(file, bytes, arena);
             } catch (IOException e) {
                 LOG.atWarn()

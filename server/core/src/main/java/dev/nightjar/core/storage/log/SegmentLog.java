@@ -508,7 +508,7 @@ public final class SegmentLog implements RecordStore {
     @Override
     public @Nullable MemorySegment allocateFileBacked(Arena arena, long bytes) {
         return new FrameAllocator(options.files, options.directory, "spill.tmp", options.nativeFrameBytes)
-                .allocateFileBacked(arena, bytes);
+                .allocateFileBacked(arena, bytes, bytes + options.segmentBytes);
     }
 
     @Override

@@ -8,7 +8,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
-import java.lang.foreign.Arena;
 import java.lang.ref.WeakReference;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -77,12 +76,11 @@ class KeyIndexTest {
     void index_moves_to_other_memory_and_back() {
         putAll(10_000, i -> "k" + i % 7000);
         ByteBuffer original = index.pages().slab(index.editor().page);
-        try (Arena arena = Arena.ofConfined()) {
-            index.moveTo(arena.allocate(index.offHeapBytes()));
-            assertThatIllegalStateException().as("freed").isThrownBy(original::get);
-            check();
-            index.moveTo(null);
-        }
+        index.spill(arena -> arena.allocate(index.offHeapBytes()));
+        assertThatIllegalStateException().as("freed").isThrownBy(original::get);
+        check();
+        index.unspill();
+        assertThat(index.nativeBytes()).isEqualTo(index.offHeapBytes());
         putAll(10_000, i -> "k" + i);
         check();
     }
@@ -347,14 +345,14 @@ class KeyIndexTest {
         index.put(key, ChangeWord.put(5, true), 50);
         index.setLength((1 << 14) - 1);
         int page = index.root().pages[0];
-        assertThat(index.lengthAt(page, 0, 5)).isEqualTo((1 << 14) - 1);
+        assertThat(ChangeWord.length(index.wordOf(key, 5))).isEqualTo((1 << 14) - 1);
         assertThat(ChangeWord.revision(index.pages().word(page, 0))).isEqualTo(5);
         assertThat(ChangeWord.isLeased(index.pages().word(page, 0))).isTrue();
 
         index.put(key, ChangeWord.put(7, false), 70);
         index.setLength(1 << 14);
-        assertThat(index.lengthAt(page, 0, 7)).as("too long").isZero();
-        assertThat(index.lengthAt(page, 0, 5)).as("older").isEqualTo((1 << 14) - 1);
+        assertThat(ChangeWord.length(index.wordOf(key, 7))).as("too long").isZero();
+        assertThat(ChangeWord.length(index.wordOf(key, 5))).as("older").isEqualTo((1 << 14) - 1);
         assertThat(index.previousWord()).isEqualTo(ChangeWord.withLength(ChangeWord.put(5, true), (1 << 14) - 1));
     }
 }

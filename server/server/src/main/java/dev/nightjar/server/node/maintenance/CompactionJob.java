@@ -7,7 +7,6 @@ package dev.nightjar.server.node.maintenance;
 import dev.nightjar.core.mvcc.KvHash;
 import dev.nightjar.core.mvcc.MvccStore;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -18,11 +17,10 @@ final class CompactionJob {
     /** The retry delay for a compaction blocked by a long read. Writes may be waiting for it. */
     private static final long BLOCKED_RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-    /** Index steps per slice near the quota, which together take about as long as one step of a merge. */
+    /** Index steps per urgent slice, which together take about as long as one step of a merge. */
     private static final int URGENT_STEPS = 32;
 
     private final MvccStore store;
-    private final Supplier<QuotaUsage> usage;
     private final MaintenanceExecutor executor;
     private final MaintenanceThrottle throttle;
     private final MergeJob merges;
@@ -42,7 +40,6 @@ final class CompactionJob {
 
     CompactionJob(
             MvccStore store,
-            Supplier<QuotaUsage> usage,
             MaintenanceExecutor executor,
             MaintenanceThrottle throttle,
             MergeJob merges,
@@ -50,7 +47,6 @@ final class CompactionJob {
             CompactionSettings settings,
             MaintenanceObserver observer) {
         this.store = store;
-        this.usage = usage;
         this.executor = executor;
         this.throttle = throttle;
         this.merges = merges;
@@ -122,7 +118,7 @@ final class CompactionJob {
 
     private boolean compactIndex() {
         int steps = 1;
-        if (usage.get().isUrgent()) {
+        if (throttle.isUrgent()) {
             store.compaction().skipHashes();
             steps = URGENT_STEPS;
         }

@@ -13,7 +13,7 @@ import java.util.function.Supplier;
  * The delays between the slices of compactions and merges. Confined to the maintenance thread.
  *
  * <p>Slices are at least {@code --compaction-sleep-interval} apart, and a {@link Throttle} extends that delay while
- * clients write. Near the quota there are no delays; see {@link QuotaUsage}.
+ * clients write. There are no delays when the work {@linkplain #isUrgent is urgent}.
  */
 final class MaintenanceThrottle {
     private static final int THROTTLE_DELAY_FACTOR = 12;
@@ -29,12 +29,24 @@ final class MaintenanceThrottle {
     private final CompactionSettings settings;
     private final Throttle throttle;
     private long busySinceNanos;
+    private volatile boolean indexNearlyFull;
 
     MaintenanceThrottle(MvccStore store, Supplier<QuotaUsage> usage, CompactionSettings settings) {
         this.store = store;
         this.usage = usage;
         this.settings = settings;
         this.throttle = new Throttle(THROTTLE_DELAY_FACTOR, settings.maxThrottleDelay());
+    }
+
+    /** Thread-safe. */
+    void setIndexNearlyFull(boolean nearlyFull) {
+        indexNearlyFull = nearlyFull;
+    }
+
+    /** Returns whether writes are about to wait for disk space, or for the memory that a pending compaction frees. */
+    boolean isUrgent() {
+        return usage.get().isUrgent()
+                || (indexNearlyFull && store.compaction().indexCompactedRevision() < store.compactedRevision());
     }
 
     /** Records that work begins after an idle period. */
@@ -45,7 +57,7 @@ final class MaintenanceThrottle {
     /** Records a slice of a compaction or merge and returns the delay before the next one. */
     long delayNanos(long startNanos, long endNanos, boolean bypassThrottle) {
         throttle.record(endNanos - startNanos, store.publishedRevision(), endNanos);
-        if (usage.get().isUrgent()) {
+        if (isUrgent()) {
             return 0;
         }
         if (bypassThrottle || isFallingBehind(store.sizeBytes(), store.sizeInUseBytes(), endNanos - busySinceNanos)) {

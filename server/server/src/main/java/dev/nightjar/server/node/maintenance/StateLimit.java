@@ -103,7 +103,8 @@ public final class StateLimit {
         }
         long index = Math.max(keys, (long) growth.puts().size() * KeyIndex.REVISION_BYTES);
         if (heap > 0 && heap > heapLeft - maxHeap / RESERVE_DIVISOR && (heap > heapLeft || !isRoot(write))) {
-            return new Shortage(usage(Resource.HEAP, max), compacting && store.heapBytes() > 0);
+            boolean manyLongKeys = store.heapBytes() > maxHeap / RESERVE_DIVISOR; // a compaction frees no leases
+            return new Shortage(usage(Resource.HEAP, max), compacting && manyLongKeys);
         }
         if (index > 0 && index > indexLeft - (keys > 0 ? maxIndex / RESERVE_DIVISOR : 0)) {
             return new Shortage(usage(Resource.OFF_HEAP, max), compacting);

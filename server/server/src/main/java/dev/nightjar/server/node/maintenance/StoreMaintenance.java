@@ -65,7 +65,7 @@ public final class StoreMaintenance {
         indexSnapshots = new IndexSnapshotJob(store, usage, executor);
         merges = new MergeJob(store, usage, executor, throttle, indexSnapshots, borrowSpace, observer);
         waiters = new CompactionWaiters(store, executor);
-        compactions = new CompactionJob(store, usage, executor, throttle, merges, waiters, settings, observer);
+        compactions = new CompactionJob(store, executor, throttle, merges, waiters, settings, observer);
         scheduledRevision = store.compactedRevision();
     }
 
@@ -73,6 +73,7 @@ public final class StoreMaintenance {
     public void start() {
         executor.repeat(store::sync, SYNC_INTERVAL_SECONDS);
         executor.repeat(indexSnapshots::startIfDue, 1);
+        executor.repeat(() -> store.compaction().freeIndexMemory(), 1);
         executor.repeat(() -> store.compaction().unloadIdleFiles(), 60);
         scheduleCompaction();
     }
@@ -130,6 +131,11 @@ public final class StoreMaintenance {
     /** See {@link MergeJob#mergeAll}. */
     void mergeAll(Consumer<@Nullable Exception> callback) {
         merges.mergeAll(callback);
+    }
+
+    /** Lets compactions run without delays while the index is nearly full. */
+    public void onIndexUsage(StateUsage index) {
+        throttle.setIndexNearlyFull(index.isScarce());
     }
 
     /** Returns whether segments are being merged. */

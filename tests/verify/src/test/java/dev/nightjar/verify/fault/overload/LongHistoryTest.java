@@ -4,25 +4,26 @@
  */
 package dev.nightjar.verify.fault.overload;
 
-import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.MemberAddRequest;
-import org.junit.jupiter.api.Timeout;
-import dev.nightjar.verify.driver.ServerUnderTest;
-import java.util.concurrent.TimeUnit;
-import dev.nightjar.verify.driver.Await;
-import org.junit.jupiter.api.Tag;
-import java.util.List;
-import dev.nightjar.verify.driver.ServerKind;
-import org.junit.jupiter.api.io.TempDir;
-import dev.nightjar.verify.driver.ApiClient;
-import dev.nightjar.verify.driver.ServerHttp;
-import dev.nightjar.verify.driver.Cluster;
-import org.junit.jupiter.api.Test;
-import dev.nightjar.api.etcdserverpb.TxnRequest;
-import dev.nightjar.api.etcdserverpb.CompactionRequest;
-import java.time.Duration;
-import java.nio.file.Path;
 import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.etcdserverpb.CompactionRequest;
+import dev.nightjar.api.etcdserverpb.MemberAddRequest;
+import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.Cluster;
+import dev.nightjar.verify.driver.ServerHttp;
+import dev.nightjar.verify.driver.ServerKind;
+import dev.nightjar.verify.driver.ServerUnderTest;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 
 /** A few keys that are overwritten millions of times. */
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
@@ -35,20 +36,36 @@ class LongHistoryTest {
 
     @Test
     void history_leaves_memory_for_a_new_member_and_is_freed_by_a_compaction(@TempDir Path directory) {
-        try (Cluster cluster = Cluster.start(ServerKind.NIGHTJAR, directory, 1, "-Dnightjar.maxOffHeapBytes=" + OFF_HEAP_BYTES, ManyKeys.MAX_TXN_OPS_FLAG)) {
+        try (Cluster cluster = Cluster.start(
+                ServerKind.NIGHTJAR,
+                directory,
+                1,
+                "-Dnightjar.maxOffHeapBytes=" + OFF_HEAP_BYTES,
+                ManyKeys.MAX_TXN_OPS_FLAG)) {
             ApiClient api = cluster.api(0);
             overwriteAll(api, 1);
             double youngBytes = ServerHttp.metric(cluster.server(0), "nightjar_store_index_bytes");
             overwriteAll(api, 2200);
 
-            var _ = api.cluster().memberAdd(MemberAddRequest.newBuilder().addPeerURLs(cluster.nextPeerUrl()).setIsLearner(true).build());
+            var _ = api.cluster()
+                    .memberAdd(MemberAddRequest.newBuilder()
+                            .addPeerURLs(cluster.nextPeerUrl())
+                            .setIsLearner(true)
+                            .build());
             ServerUnderTest learner = cluster.server(cluster.prepareToJoin());
             learner.start();
             overwriteAll(api, 800);
-            var _ = api.kv().compact(CompactionRequest.newBuilder().setRevision(api.revision()).build());
+            var _ = api.kv()
+                    .compact(CompactionRequest.newBuilder()
+                            .setRevision(api.revision())
+                            .build());
 
             for (ServerUnderTest member : List.of(cluster.server(0), learner)) {
-                Await.until("the charge has fallen", Duration.ofMinutes(1), () -> ServerHttp.metric(member, "nightjar_resource_used{resource=\"off_heap\",use=\"state\"}") == youngBytes);
+                Await.until(
+                        "the charge has fallen",
+                        Duration.ofMinutes(1),
+                        () -> ServerHttp.metric(member, "nightjar_resource_used{resource=\"off_heap\",use=\"state\"}")
+                                == youngBytes);
             }
         }
     }
