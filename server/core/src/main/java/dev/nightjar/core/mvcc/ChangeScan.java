@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.BiConsumer;
+import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -90,9 +91,95 @@ public final class ChangeScan {
         return nextKey != null;
     }
 
+    /** Returns whether all keys up to this one have been visited. */
+    public boolean isPast(byte[] key) {
+        return nextKey == null || Arrays.compareUnsigned(nextKey, key) > 0;
+    }
+
     /** Returns whether the next step may visit further changes of a key that has been visited. */
     public boolean resumesAt(byte[] key) {
         return Arrays.equals(key, nextKey);
+    }
+
+    /**
+     * Visits the same changes by reading the log backwards, a window of whole revisions at a time. It too holds nothing
+     * between steps. Not thread-safe.
+     */
+    public static final class Backward {
+        private static final int WINDOW_BYTES = 256 << 10;
+
+        /** Bounds a step, which cannot end within a revision. */
+        private static final int MAX_WINDOW_CHANGES = 16 << 10;
+
+        private final MvccStore store;
+        private final byte[] from;
+        private final byte @Nullable [] end;
+        private long nextRevision;
+
+        /** Creates a scan of [from, end) that starts at a published revision. */
+        public Backward(MvccStore store, byte[] from, byte @Nullable [] end, long revision) {
+            this.store = store;
+            this.from = from;
+            this.end = end;
+            this.nextRevision = revision;
+        }
+
+        /** Returns the revision above which all changes have been visited. */
+        public long nextRevision() {
+            return nextRevision;
+        }
+
+        /**
+         * Visits the key and revision of each change in the next window, which does not extend below
+         * {@code minRevision}. Returns false if the window has too many changes, so that the scan cannot continue.
+         */
+        public boolean step(long minRevision, ObjLongConsumer<byte[]> visitor) {
+            long first = windowStart(minRevision);
+            try (ReadScope scope = store.openScope()) {
+                RecordStore.Cursor changes = scope.log().cursor(first, nextRevision);
+                for (int i = 0; i < MAX_WINDOW_CHANGES; i++) {
+                    StoredRecord change = changes.next();
+                    if (change == null) {
+                        nextRevision = first - 1;
+                        return true;
+                    }
+                    byte[] key = change.key();
+                    if (Arrays.compareUnsigned(key, from) >= 0
+                            && (end == null || Arrays.compareUnsigned(key, end) < 0)
+                            && isRetained(scope, key, change.revision())) {
+                        visitor.accept(key, change.revision());
+                    }
+                }
+            }
+            return false;
+        }
+
+        private long windowStart(long minRevision) {
+            long low = minRevision;
+            long high = nextRevision;
+            while (low < high) {
+                long middle = (low + high) >>> 1;
+                if (store.state().records.bytesBetween(middle, nextRevision) > WINDOW_BYTES) {
+                    low = middle + 1;
+                } else {
+                    high = middle;
+                }
+            }
+            return low;
+        }
+
+        private static boolean isRetained(ReadScope scope, byte[] key, long revision) {
+            if (revision >= scope.published().compactedRevision()) {
+                return true;
+            }
+            long stamp = scope.index().lock().readLock();
+            try {
+                long word = scope.index().wordOf(key, scope.published().compactedRevision());
+                return !ChangeWord.isTombstone(word) && ChangeWord.revision(word) == revision;
+            } finally {
+                scope.index().lock().unlockRead(stamp);
+            }
+        }
     }
 
     /** The part of a step that needs the index lock. */

@@ -10,12 +10,20 @@ import dev.nightjar.api.v1.LogEntry;
 import dev.nightjar.api.v1.LogRequest;
 import dev.nightjar.api.v1.LogResponse;
 import dev.nightjar.core.mvcc.scan.LogScan;
+import dev.nightjar.core.range.KeyRange;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
+import java.util.function.IntFunction;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Page limits and concurrent maintenance. {@link MvccStoreModelTest} checks the content of pages. */
 class LogScanTest {
@@ -48,6 +56,55 @@ class LogScanTest {
                 .hasSize(20_000)
                 .doesNotHaveDuplicates()
                 .isSorted();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, 1", "60000, 1", "60000, 60000"})
+    void page_costs_less_than_a_visit_of_the_whole_history(int keys, int changesPerRevision) {
+        int changes = 60_000;
+        write(changes, changesPerRevision, i -> "%06d".formatted(i % keys));
+        LogScan scan = scan(LogRequest.newBuilder().setLimit(10));
+
+        int steps = 0;
+        while (scan.step()) {
+            steps++;
+        }
+
+        assertThat(scan.finish().getEntriesList()).hasSize(10);
+        assertThat(steps).isLessThan(changes / ChangeScan.STEP_LIMIT / 3);
+    }
+
+    @Test
+    void pages_from_the_log_have_the_changes_of_the_index() {
+        write(30_000, 3, i -> "%06d".formatted(i * 7919 % 20_000));
+        StoreTestUtil.delete(store, "005000");
+        StoreTestUtil.delete(store, "005001");
+        store.compact(store.currentRevision());
+        write(3000, 3, i -> "%06d".formatted(i));
+        KeyRange range = Objects.requireNonNull(KeyRange.of(StoreTestUtil.bytes("001"), StoreTestUtil.bytes("019")));
+        List<ChangeScan.Found> expected = new ArrayList<>();
+        ChangeScan index = new ChangeScan(store, range.key(), range.upperBound());
+        while (index.step(0, Long.MAX_VALUE, (change, _) -> expected.add(change))) {}
+        expected.sort(Comparator.comparingLong(ChangeScan.Found::revision).reversed());
+
+        assertThat(StoreTestUtil.logOf(store, range, 1000))
+                .extracting(entry -> entry.getKey().toStringUtf8() + "@" + entry.getRevision())
+                .isEqualTo(expected.stream()
+                        .map(change -> StoreTestUtil.text(ByteBuffer.wrap(change.key())) + "@" + change.revision())
+                        .toList());
+    }
+
+    private void write(int changes, int changesPerRevision, IntFunction<String> keys) {
+        for (int first = 0; first < changes; first += changesPerRevision) {
+            WriteTxn txn = store.begin();
+            for (int i = first; i < first + changesPerRevision; i++) {
+                txn.put(StoreTestUtil.bytes(keys.apply(i)), ByteBuffer.allocate(0), 0);
+            }
+            txn.end();
+            if ((first + changesPerRevision) % 1000 == 0) {
+                StoreTestUtil.commit(store);
+            }
+        }
     }
 
     @Test

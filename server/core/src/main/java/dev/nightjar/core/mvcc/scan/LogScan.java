@@ -10,23 +10,27 @@ import dev.nightjar.api.v1.LogEntry;
 import dev.nightjar.api.v1.LogRequest;
 import dev.nightjar.api.v1.LogResponse;
 import dev.nightjar.core.mvcc.ChangeScan;
-import dev.nightjar.core.mvcc.ChangeScan.Found;
 import dev.nightjar.core.mvcc.KvView;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.stamp.Stamp;
 import dev.nightjar.core.storage.RecordType;
 import dev.nightjar.core.storage.StoredRecord;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.Iterator;
-import java.util.PriorityQueue;
+import java.util.List;
+import java.util.NavigableSet;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Builds one page of {@code History.Log}, in bounded steps and in the memory of that page. Not thread-safe.
  *
- * <p>The index is in key order and a page is in revision order. So a {@link ChangeScan} first visits the whole range
- * and keeps the newest changes in a heap, without reading any record. Then only their records are read.
+ * <p>Two searches for the newest changes take turns until one of them has covered the page. The index is cheap for a
+ * range with few keys; it is searched in growing windows of revisions, so that a page does not visit all older changes.
+ * Reading the log backwards is cheap for a range that has much of the history. Then the page's records are read, in
+ * log order.
  */
 public final class LogScan {
     /** The size limit of a page, unless its only key is larger. */
@@ -35,26 +39,43 @@ public final class LogScan {
     /** Exceeds the size of an entry without its key, both encoded and on the heap. */
     private static final int ENTRY_BYTES = 300;
 
+    /** About as much work as one step through the log. A range that needs fewer steps never searches the log. */
+    private static final int INDEX_STEPS_PER_LOG_STEP = 16;
+
+    private static final int WINDOW_GROWTH = 8;
+
+    private record Found(byte[] key, long revision) {}
+
     private static final Comparator<Found> NEWEST_FIRST =
             Comparator.comparingLong(Found::revision).reversed().thenComparing(Found::key, Arrays::compareUnsigned);
 
     private final MvccStore store;
-    private final ChangeScan scan;
+    private final byte[] from;
+    private final byte @Nullable [] end;
     private final long minRevision;
     private final long maxRevision;
     private final byte[] afterKey;
     private final int limit;
     private final LogResponse.Builder response = LogResponse.newBuilder();
 
-    /** The changes of the page, with the last one at the head. */
-    private final PriorityQueue<Found> page = new PriorityQueue<>(NEWEST_FIRST.reversed());
+    private final List<LogEntry> oldestFirst = new ArrayList<>();
+    private final NavigableSet<Found> page = new TreeSet<>(NEWEST_FIRST);
 
+    /** Null once it has met a revision that is too large for it. */
+    private ChangeScan.@Nullable Backward logSearch;
+
+    // The search of the index, and the revisions of its window. It has covered all later ones.
+    private ChangeScan indexSearch;
+    private long windowFirst;
+    private long windowLast;
+
+    private long steps;
     private long pageBytes;
 
     /** The first change after the page, if there is one. */
     private @Nullable Found overflow;
 
-    /** The changes whose records remain to be read; null until the index has been scanned. */
+    /** The changes whose records remain to be read; null until the page is covered. */
     private @Nullable Iterator<Found> unread;
 
     /**
@@ -66,11 +87,17 @@ public final class LogScan {
         long revision = store.publishedRevision();
         boolean bounded = request.getMaxRevision() != 0 && request.getMaxRevision() <= revision;
         this.store = store;
-        this.scan = new ChangeScan(store, from, end);
+        this.from = from;
+        this.end = end;
         this.minRevision = request.getMinRevision();
         this.maxRevision = bounded ? request.getMaxRevision() : revision;
         this.afterKey = bounded ? request.getAfterKey().toByteArray() : new byte[0];
         this.limit = request.getLimit() == 0 ? Integer.MAX_VALUE : request.getLimit();
+        this.logSearch = new ChangeScan.Backward(store, from, end, maxRevision);
+        // The first window is the revision that the previous page has ended in.
+        this.indexSearch = new ChangeScan(store, Arrays.compareUnsigned(afterKey, from) > 0 ? afterKey : from, end);
+        this.windowFirst = maxRevision;
+        this.windowLast = maxRevision;
         response.setRevision(revision).setAuthorsHidden(!withAuthors);
     }
 
@@ -82,27 +109,44 @@ public final class LogScan {
             }
             return unread.hasNext();
         }
-        if (!scan.step(
-                overflow == null ? minRevision : overflow.revision(), maxRevision, (change, _) -> offer(change))) {
-            unread = page.stream().sorted(NEWEST_FIRST).iterator();
+        long oldest = overflow == null ? minRevision : overflow.revision();
+        if (windowLast < oldest || (logSearch != null && logSearch.nextRevision() < oldest)) {
+            unread = page.descendingIterator();
+        } else if (logSearch == null || ++steps % (INDEX_STEPS_PER_LOG_STEP + 1) != 0) {
+            searchIndex(oldest);
+        } else if (!logSearch.step(oldest, this::offer)) {
+            logSearch = null;
         }
         return true;
     }
 
-    private void offer(Found change) {
+    private void searchIndex(long oldest) {
+        boolean more = indexSearch.step(
+                Math.max(oldest, windowFirst), windowLast, (change, _) -> offer(change.key(), change.revision()));
+        // Within one revision a page is in key order, so later keys cannot enter it.
+        if (!more || (overflow != null && overflow.revision() == windowLast && indexSearch.isPast(overflow.key()))) {
+            long covered = maxRevision - windowFirst + 1;
+            windowLast = windowFirst - 1;
+            windowFirst -= Math.max(WINDOW_GROWTH * covered, Math.min(limit, MAX_PAGE_BYTES / ENTRY_BYTES) + 1L);
+            indexSearch = new ChangeScan(store, from, end);
+        }
+    }
+
+    private void offer(byte[] key, long revision) {
+        Found change = new Found(key, revision);
         if ((change.revision() == maxRevision && Arrays.compareUnsigned(change.key(), afterKey) <= 0)
-                || (overflow != null && NEWEST_FIRST.compare(change, overflow) > 0)) {
+                || (overflow != null && NEWEST_FIRST.compare(change, overflow) >= 0)
+                || !page.add(change)) {
             return;
         }
-        page.add(change);
         pageBytes += ENTRY_BYTES + change.key().length;
         while (page.size() > limit || (pageBytes > MAX_PAGE_BYTES && page.size() > 1)) {
-            overflow = page.remove();
+            overflow = page.removeLast();
             pageBytes -= ENTRY_BYTES + overflow.key().length;
         }
     }
 
-    /** Looks the change up again, because it may have been moved or compacted since the index was scanned. */
+    /** Looks the change up again, because it may have been moved or compacted since it was found. */
     private void read(Found change) {
         long revision = change.revision();
         var lookup = new ChangeScan(store, change.key(), Arrays.copyOf(change.key(), change.key().length + 1));
@@ -116,16 +160,19 @@ public final class LogScan {
             if (stamp.author().isKnown() && !response.getAuthorsHidden()) {
                 entry.setAuthor(stamp.author().toMessage());
             }
-            response.addEntries(
-                    record.type() == RecordType.TOMBSTONE
-                            ? entry.setType(Event.Type.DELETE)
-                            : entry.setVersion(new KvView(record).version()));
+            if (record.type() == RecordType.TOMBSTONE) {
+                entry.setType(Event.Type.DELETE);
+            } else {
+                entry.setVersion(new KvView(record).version());
+            }
+            oldestFirst.add(entry.build());
         });
     }
 
     /** Returns the page, once {@link #step} has returned false. */
     public LogResponse finish() {
-        return response.setMore(overflow != null)
+        return response.addAllEntries(oldestFirst.reversed())
+                .setMore(overflow != null)
                 .setCompactRevision(Math.max(0, store.compactedRevision()))
                 .build();
     }
