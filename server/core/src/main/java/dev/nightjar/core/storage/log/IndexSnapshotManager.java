@@ -38,12 +38,13 @@ final class IndexSnapshotManager {
     static final String NAME = "index";
 
     /**
-     * A new snapshot is due when a start would read half a segment and an eighth of the last snapshot's size.
-     * Replay costs about 5 µs per record in a cold JVM.
+     * A new snapshot is due when a start would read half a segment and half of the last snapshot's size, so snapshots
+     * write about two bytes at most for each byte that they save a start. Replay costs about 5 µs per record in a
+     * cold JVM.
      */
     private static final int SEGMENT_DIVISOR = 2;
 
-    private static final int SNAPSHOT_DIVISOR = 8;
+    private static final int SNAPSHOT_DIVISOR = 2;
 
     private static final Logger LOG = LoggerFactory.getLogger(IndexSnapshotManager.class);
 
