@@ -26,6 +26,9 @@ import org.slf4j.LoggerFactory;
  * <p>{@link MvccStore#compact} only advances the compacted revision. This class may lag far behind it, may stop at any
  * point, and resumes after a restart; only disk usage is affected.
  *
+ * <p>A compaction first walks the index, which reads nothing from disk. One pass over the log then computes its hash
+ * and releases the dropped records, that is, counts their sizes as garbage.
+ *
  * <p>The monitor excludes other maintenance threads and is never taken by reads or writes. It covers index compaction,
  * merges and snapshots together, because dropped addresses must reach a segment before that segment is replaced, and a
  * snapshot must not see either half done. It is held for one step: {@link #PAGES_PER_STEP} index pages or one file
@@ -51,6 +54,12 @@ public final class Compaction implements RecordStore.MergeIndex {
     private final CompactionHashes hashes;
     private @Nullable IndexCompaction indexCompaction;
     private IndexSnapshot.@Nullable Writer snapshot;
+
+    /** Whether a snapshot has been requested but must wait until all dropped addresses are released. */
+    private boolean snapshotPending;
+
+    /** The number of consecutive compactions that have begun while an index snapshot was due. */
+    private int compactionsWhileSnapshotDue;
 
     private boolean defragmenting;
     private boolean shortOfSpace;
@@ -87,7 +96,7 @@ public final class Compaction implements RecordStore.MergeIndex {
         return droppedBytes.get();
     }
 
-    /** Gives up the hashes of unfinished compactions, each of which reads the whole store before it frees anything. */
+    /** Gives up the hashes of unfinished compactions, each of which reads the whole store before it finishes. */
     public synchronized void skipHashes() {
         hashes.skipPending();
     }
@@ -115,7 +124,8 @@ public final class Compaction implements RecordStore.MergeIndex {
     synchronized void compactIndexAtStartup(long loadedRevision) {
         long target = published.compactedRevision();
         if (loadedRevision < target) {
-            IndexCompaction.compactAll(index, target, this::release);
+            IndexCompaction.compactAll(index, target, records::drop);
+            while (releaseStep(Long.MAX_VALUE)) {}
         }
         indexCompactedRevision = Math.max(loadedRevision, target);
     }
@@ -137,27 +147,39 @@ public final class Compaction implements RecordStore.MergeIndex {
         }
         IndexCompaction current = indexCompaction;
         if (current == null) {
-            if (hashes.step(indexCompactedRevision, maxRecords)) {
+            long target = compactionLimit();
+            hashes.startNext(indexCompactedRevision);
+            boolean hasWork = target > indexCompactedRevision;
+            if ((!hasWork || target > hashes.compactionLimit()) && hashes.step(maxRecords)) {
                 return true;
             }
-            current = beginIndexCompaction();
-            if (current == null) {
+            if (!hasWork) {
                 return false;
             }
+            current = beginIndexCompaction(target);
             indexCompaction = current;
         }
         long dropped = 0;
         for (int i = 0; i < PAGES_PER_STEP && dropped < maxRecords && !current.isDone(); i++) {
             dropped += compactPage(current);
         }
-        if (current.isDone() && !index.freeMemory(SLABS_PER_STEP)) {
+        if (current.isDone() && !index.freeMemory(SLABS_PER_STEP) && !logPassStep(maxRecords)) {
             indexCompactedRevision = current.revision();
             indexCompaction = null;
         }
         return indexCompaction != null || indexCompactedRevision < published.compactionLimit();
     }
 
-    /** Runs one step under the write lock, releases the dropped records and returns their number. */
+    /** Advances the hash, and releases the records that it has just brought into the page cache. False when done. */
+    private boolean logPassStep(long maxRecords) {
+        return releaseStep(hashes.nextRevision()) || hashes.step(maxRecords) || releaseStep(Long.MAX_VALUE);
+    }
+
+    private boolean releaseStep(long endRevision) {
+        return records.releaseStep(endRevision, this::onReleased);
+    }
+
+    /** Runs one step under the write lock, queues the dropped records and returns their number. */
     private int compactPage(IndexCompaction compaction) {
         long stamp = index.lock().writeLock();
         try {
@@ -167,24 +189,24 @@ public final class Compaction implements RecordStore.MergeIndex {
         }
         long[] dropped = compaction.dropped();
         for (long address : dropped) {
-            release(address);
+            records.drop(address);
         }
         droppedRecords.addAndGet(dropped.length);
         return dropped.length;
     }
 
-    private @Nullable IndexCompaction beginIndexCompaction() {
-        long target;
+    private long compactionLimit() {
         long stamp = index.lock().writeLock();
         try {
             // The write lock ensures that no read is between choosing its revision and pinning it.
-            target = published.compactionLimit();
+            return published.compactionLimit();
         } finally {
             index.lock().unlockWrite(stamp);
         }
-        if (target <= indexCompactedRevision) {
-            return null;
-        }
+    }
+
+    private IndexCompaction beginIndexCompaction(long target) {
+        compactionsWhileSnapshotDue = records.isIndexSnapshotDue() ? compactionsWhileSnapshotDue + 1 : 0;
         // Dropped records may be deleted from disk, so the records that supersede them must be durable first.
         try {
             records.sync();
@@ -194,8 +216,8 @@ public final class Compaction implements RecordStore.MergeIndex {
         return new IndexCompaction(index, target);
     }
 
-    private void release(long address) {
-        long bytes = records.release(address);
+    @Override
+    public void onReleased(long bytes) {
         bytesInUse.addAndGet(-bytes);
         droppedBytes.addAndGet(bytes);
     }
@@ -237,9 +259,12 @@ public final class Compaction implements RecordStore.MergeIndex {
 
     // ---- index snapshots
 
-    /** Returns whether the log has changed enough to justify a new index snapshot. */
-    public boolean isIndexSnapshotDue() {
-        return records.isIndexSnapshotDue();
+    /**
+     * Returns whether the log has changed enough to justify a new index snapshot. One that interrupts a compaction costs
+     * another pass over the log, so it waits, unless compactions follow each other without a break.
+     */
+    public synchronized boolean isIndexSnapshotDue() {
+        return (indexCompaction == null || compactionsWhileSnapshotDue > 1) && records.isIndexSnapshotDue();
     }
 
     /**
@@ -255,6 +280,11 @@ public final class Compaction implements RecordStore.MergeIndex {
             if (replaced || records.isMerging()) {
                 return false;
             }
+            snapshotPending = releaseStep(Long.MAX_VALUE);
+            if (snapshotPending) {
+                return true;
+            }
+            compactionsWhileSnapshotDue = 0;
             snapshot = snapshotWriters.apply(records.beginIndexSnapshot(indexCompactedRevision));
             return true;
         }
@@ -278,7 +308,9 @@ public final class Compaction implements RecordStore.MergeIndex {
      */
     synchronized void writeFinalSnapshot() throws IOException {
         abortSnapshot();
-        if (records.bytesSinceIndexSnapshot() >= MIN_REPLAY_BYTES_FOR_FINAL_SNAPSHOT) {
+        // An unfinished compaction would have to read its dropped records first, and the next startup reads them
+        // anyway.
+        if (indexCompaction == null && records.bytesSinceIndexSnapshot() >= MIN_REPLAY_BYTES_FOR_FINAL_SNAPSHOT) {
             try {
                 records.finishOrAbortMerge(this);
                 boolean more = indexSnapshotStep();
@@ -294,13 +326,14 @@ public final class Compaction implements RecordStore.MergeIndex {
     synchronized void abortSnapshot() throws IOException {
         IndexSnapshot.Writer current = snapshot;
         snapshot = null;
+        snapshotPending = false;
         if (current != null) {
             current.abort();
         }
     }
 
     private boolean isPausedForSnapshot() {
-        return snapshot != null;
+        return snapshot != null || snapshotPending;
     }
 
     /**

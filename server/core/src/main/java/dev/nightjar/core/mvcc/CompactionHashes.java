@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  *   compact(25)     hash of what compact(10) kept, and of 11 to 25     revision 25, compacted revision 10
  * </pre>
  *
- * <p>The apply thread queues each compaction, the maintenance thread hashes it before compacting the index, and any
+ * <p>The apply thread queues each compaction, the maintenance thread hashes it as part of that compaction, and any
  * thread reads the results.
  *
  * <p>A compaction gets no hash if the index is not compacted to exactly the previous compaction's revision at that
@@ -43,7 +43,7 @@ final class CompactionHashes {
 
     private record Pending(long previousRevision, long revision) {}
 
-    private record ActiveHash(Pending compaction, ReadScope scope, KvHash.Hasher hasher) {}
+    private record ActiveHash(Pending compaction, ReadScope scope, KvHash.Hasher hasher, long visibleAt) {}
 
     private final ReadScope.Factory scopes;
     private final PublishedState published;
@@ -90,19 +90,39 @@ final class CompactionHashes {
     }
 
     /**
-     * Advances the hash of the next compaction. Maintenance thread only.
+     * Starts the hash of the next compaction, if it gets one. Maintenance thread only, before the index is compacted
+     * further.
      *
      * @param indexCompactedRevision the revision up to which the index has been compacted
-     * @param maxRecords soft limit on the records hashed, raised to {@link #MIN_STEP_RECORDS} if lower
-     * @return true if the hash is incomplete, in which case the index must not be compacted yet
      */
-    boolean step(long indexCompactedRevision, long maxRecords) {
+    void startNext(long indexCompactedRevision) {
         if (active == null) {
             Pending next = poll(indexCompactedRevision);
-            if (next == null || records.sizeBytes() > maxBytes) {
-                return false;
+            if (next != null && records.sizeBytes() <= maxBytes) {
+                active = start(next);
             }
-            active = start(next);
+        }
+    }
+
+    /** Returns the revision up to which the index may be compacted before the hash in progress is complete. */
+    long compactionLimit() {
+        return active == null ? Long.MAX_VALUE : active.visibleAt;
+    }
+
+    /** Returns the revision that the hash in progress reads next, or {@link Long#MAX_VALUE} if there is none. */
+    long nextRevision() {
+        return active == null ? Long.MAX_VALUE : active.hasher.nextRevision();
+    }
+
+    /**
+     * Advances the hash in progress, if any. Maintenance thread only.
+     *
+     * @param maxRecords soft limit on the records hashed, raised to {@link #MIN_STEP_RECORDS} if lower
+     * @return whether the hash is incomplete
+     */
+    boolean step(long maxRecords) {
+        if (active == null) {
+            return false;
         }
         KvHash.Hasher hasher = active.hasher;
         if (hasher.step(Math.max(MIN_STEP_RECORDS, maxRecords))) {
@@ -152,8 +172,9 @@ final class CompactionHashes {
             RecordStore.Snapshot log = scope.log();
             // As in etcd: if this compaction keeps nothing, the records that the previous one kept are still hashed.
             boolean keepsAny = log.cursor(revision, revision).next() != null || KvHash.anyKeyExists(scope, revision);
-            var hasher = new KvHash.Hasher(scope, log.cursor(0, revision), previous, keepsAny ? revision : previous);
-            return new ActiveHash(compaction, Objects.requireNonNull(scope.tryShare()), hasher);
+            long visibleAt = keepsAny ? revision : previous;
+            var hasher = new KvHash.Hasher(scope, log.cursor(0, revision), previous, visibleAt);
+            return new ActiveHash(compaction, Objects.requireNonNull(scope.tryShare()), hasher, visibleAt);
         }
     }
 

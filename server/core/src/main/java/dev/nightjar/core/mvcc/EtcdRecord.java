@@ -244,6 +244,11 @@ public final class EtcdRecord {
             return next == null && raisedRevision == 0;
         }
 
+        /** Returns the revision of the next change to scan, or {@link Long#MAX_VALUE} if there is none. */
+        long nextRevision() {
+            return next == null ? Long.MAX_VALUE : next.revision();
+        }
+
         long scannedBytes() {
             return scannedBytes;
         }

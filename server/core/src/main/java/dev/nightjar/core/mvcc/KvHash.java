@@ -108,6 +108,10 @@ public record KvHash(int hash, long compactedRevision, long revision) {
             return !scanner.isDone();
         }
 
+        long nextRevision() {
+            return scanner.nextRevision();
+        }
+
         int value() {
             return (int) crc.getValue();
         }

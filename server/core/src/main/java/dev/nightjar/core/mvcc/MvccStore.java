@@ -21,7 +21,6 @@ import dev.nightjar.core.storage.RecordStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Set;
@@ -36,6 +35,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.ObjLongConsumer;
 import java.util.function.Supplier;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -488,27 +488,25 @@ public final class MvccStore implements AutoCloseable {
         return writeState.rows.all(type);
     }
 
-    /** Visits the keys that are attached to a lease, with the lease's id, in key order. Call between batches. */
+    /** Visits the keys that are attached to a lease, with the lease's id, in file order. Call between batches. */
     public void forEachLeasedKey(ObjLongConsumer<byte[]> visitor) {
         writeState.batch.requireCommitted();
         KeyIndex index = writeState.index;
         LeasedKeyScan scan = new LeasedKeyScan(index);
-        while (!scan.isDone()) {
-            try (ReadScope scope = writeState.scopes.open()) {
-                RecordStore.Snapshot log;
+        try (ReadScope scope = writeState.scopes.open()) {
+            while (!scan.isDone()) {
                 long stamp = index.lock().readLock();
                 try {
-                    log = scope.log();
+                    var _ = scope.log(); // retains the files that this chunk points into
                     scan.readChunk();
                 } finally {
                     index.lock().unlockRead(stamp);
                 }
-                for (LeasedKey leased : scan.found) {
-                    visitor.accept(
-                            leased.key, new KvView(RangeReader.read(log.withReadahead(), leased.address)).lease());
-                }
-                scan.found.clear();
             }
+            scan.addresses.build().sorted().forEachOrdered(address -> {
+                KvView leased = new KvView(RangeReader.read(scope::read, address));
+                visitor.accept(leased.key(), leased.lease());
+            });
         }
     }
 
@@ -681,11 +679,9 @@ public final class MvccStore implements AutoCloseable {
         }
     }
 
-    private record LeasedKey(byte[] key, long address) {}
-
     private static final class LeasedKeyScan extends IndexScan {
 
-        private final List<LeasedKey> found = new ArrayList<>();
+        private final LongStream.Builder addresses = LongStream.builder();
 
         LeasedKeyScan(KeyIndex index) {
             super(index, new byte[0], null);
@@ -694,7 +690,7 @@ public final class MvccStore implements AutoCloseable {
         @Override
         protected void visit(Entry entry) {
             if (!ChangeWord.isTombstone(entry.word()) && ChangeWord.isLeased(entry.word())) {
-                found.add(new LeasedKey(entry.key(), entry.address()));
+                addresses.add(entry.address());
             }
         }
     }

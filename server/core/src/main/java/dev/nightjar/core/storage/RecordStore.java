@@ -9,6 +9,7 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.LongConsumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -60,8 +61,17 @@ public interface RecordStore extends AutoCloseable {
     /** Removes the files that have not been read since the previous call from the process's resident memory. */
     void unloadIdleFiles();
 
-    /** Counts an unreachable record as garbage. Returns its size in bytes, or 0 if its file is gone. */
-    long release(long address);
+    /** Queues an unreachable change for {@link #releaseStep}, unless its file is gone. Reads nothing. */
+    void drop(long address);
+
+    /**
+     * Reads some of the dropped changes in log order, and counts them as garbage.
+     *
+     * @param endRevision roughly where to stop; {@link Long#MAX_VALUE} to leave none
+     * @param onReleased receives their sizes
+     * @return whether there is more work before that revision
+     */
+    boolean releaseStep(long endRevision, LongConsumer onReleased);
 
     /**
      * Runs one bounded step of a segment merge, which reclaims the space of released records.
@@ -85,7 +95,8 @@ public interface RecordStore extends AutoCloseable {
     boolean isMerging();
 
     /**
-     * Starts an index snapshot. Must not be called during a merge or another index snapshot.
+     * Starts an index snapshot. Must not be called during a merge or another index snapshot, or before all dropped
+     * changes are released.
      *
      * @param indexCompactedRevision see {@link MergeIndex#indexCompactedRevision}
      */
@@ -215,11 +226,6 @@ public interface RecordStore extends AutoCloseable {
      * reference is closed.
      */
     interface Snapshot extends RecordReader, AutoCloseable {
-        /** Returns a reader for callers that visit a large part of the store, in any order. */
-        default RecordReader withReadahead() {
-            return this;
-        }
-
         /** Adds a reference; the caller must already hold one. */
         void retain();
 
@@ -277,6 +283,9 @@ public interface RecordStore extends AutoCloseable {
 
         /** Returns whether to merge the segments with the most garbage even if none is half garbage. */
         boolean isShortOfSpace();
+
+        /** Reports the size of a dropped change that the merge has released before deleting its file. */
+        void onReleased(long bytes);
 
         /** Returns whether a reader can still reach a change. */
         boolean isReachable(long address, StoredRecord change);

@@ -222,7 +222,9 @@ class CompactionTest {
             while (more) {
                 more = store.compaction().indexSnapshotStep();
             }
-            assertThat(store.sizeInUseBytes()).isEqualTo(beforeSnapshot);
+            assertThat(store.sizeInUseBytes())
+                    .as("all dropped changes are released")
+                    .isLessThan(400);
         }
         try (MvccStore store = MvccStore.open(SegmentLog.open(options))) {
             compactAll(store);

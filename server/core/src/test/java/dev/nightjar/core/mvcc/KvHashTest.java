@@ -140,9 +140,10 @@ class KvHashTest {
                 CompactionHashes hashes =
                         new CompactionHashes(store.state().scopes, store.state().published, records, maxBytes);
                 hashes.onCompact(-1, -1);
+                hashes.startNext(-1);
                 boolean more = true;
                 while (more) {
-                    more = hashes.step(-1, Long.MAX_VALUE);
+                    more = hashes.step(Long.MAX_VALUE);
                 }
                 assertThat(hashes.find(-1) != null).isEqualTo(maxBytes == records.sizeBytes());
             }

@@ -15,6 +15,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.LongConsumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -28,6 +29,7 @@ public final class MemoryRecordStore implements RecordStore {
     private final TreeMap<Long, byte[]> frames = new TreeMap<>();
 
     private FrameInfo last = FrameInfo.INITIAL;
+    private long droppedBytes;
     private long end = FIRST_ADDRESS;
 
     @Override
@@ -79,8 +81,15 @@ public final class MemoryRecordStore implements RecordStore {
     public void discard() {}
 
     @Override
-    public long release(long address) {
-        return read(address).totalBytes();
+    public void drop(long address) {
+        droppedBytes += read(address).totalBytes();
+    }
+
+    @Override
+    public boolean releaseStep(long endRevision, LongConsumer onReleased) {
+        onReleased.accept(droppedBytes);
+        droppedBytes = 0;
+        return false;
     }
 
     @Override

@@ -32,7 +32,7 @@ record OfflineIndex(KeyIndex index, Rows rows) implements AutoCloseable {
         boolean complete = false;
         try {
             log.replay(snapshot, new StoreReplay(loaded.index, loaded.rows));
-            IndexCompaction.compactAll(index, log.last().compactedRevision(), log::release);
+            IndexCompaction.compactAll(index, log.last().compactedRevision(), log::drop);
             complete = true;
             return loaded;
         } finally {

@@ -12,6 +12,7 @@ import dev.nightjar.core.storage.IndexSnapshotFormat.SnapshotHeader;
 import dev.nightjar.core.storage.IndexSnapshotReader;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.log.CheckResult.Finding;
+import dev.nightjar.core.storage.segment.ReleaseQueue;
 import dev.nightjar.core.storage.segment.Segment;
 import dev.nightjar.core.storage.segment.SegmentTable;
 import java.io.IOException;
@@ -33,6 +34,7 @@ public final class ReadOnlyLog implements AutoCloseable {
     private final SegmentTable table;
     private final FrameInfo last;
     private final List<Finding> findings;
+    private ReleaseQueue releases = new ReleaseQueue();
 
     private ReadOnlyLog(FileSystem files, Path data, Recovery.Result inspection) {
         this.files = files;
@@ -129,16 +131,18 @@ public final class ReadOnlyLog implements AutoCloseable {
         for (int i = 0; i < table.count(); i++) {
             table.get(i).usage().restore(NO_USAGE);
         }
+        releases = new ReleaseQueue();
         new LogReplay(table, indexSnapshot == null ? null : indexSnapshot.header(), visitor, new AtomicLong()).run();
     }
 
     /** Counts an unreachable change as garbage. Call after {@link #replay}. */
-    public void release(long address) {
-        table.release(address);
+    public void drop(long address) {
+        releases.add(table, address);
     }
 
-    /** Returns the size of the changes that have not been released. */
+    /** Returns the size of the changes that have not been dropped. Reads those that have. */
     public long changeBytesInUse() {
+        while (releases.step(Long.MAX_VALUE, _ -> {})) {}
         return table.changeBytesInUse();
     }
 

@@ -30,6 +30,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -315,11 +316,14 @@ public final class SegmentLog implements RecordStore {
     }
 
     @Override
-    public long release(long address) {
-        try (SegmentTable table = acquire()) {
-            long bytes = table.release(address);
-            indexSnapshots.onReleased(bytes);
-            return bytes;
+    public void drop(long address) {
+        segments.releases().add(table(), address);
+    }
+
+    @Override
+    public boolean releaseStep(long endRevision, LongConsumer onReleased) {
+        try (SegmentTable _ = acquire()) {
+            return segments.releases().step(endRevision, onReleased.andThen(indexSnapshots::onReleased));
         }
     }
 

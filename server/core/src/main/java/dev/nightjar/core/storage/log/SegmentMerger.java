@@ -372,6 +372,10 @@ final class SegmentMerger {
                 offset = SegmentHeader.BYTES;
                 continue;
             }
+            if (isAllGarbage(sources.get(source))) {
+                skip(sources.get(source));
+                continue;
+            }
             long from = offset;
             copyFrame(index);
             bytesRead += offset - from;
@@ -380,6 +384,19 @@ final class SegmentMerger {
             }
         }
         return true;
+    }
+
+    private boolean isAllGarbage(Segment segment) {
+        boolean startsLiveRows = segment.header().fileId() == RecordAddress.fileId(liveRowsAddress);
+        return segment.liveBytes(rowsAreObsolete && !startsLiveRows, cleanBefore) == 0;
+    }
+
+    /** Advances to the end of a source without reading it. */
+    private void skip(Segment segment) {
+        SegmentTable table = segments.table();
+        Segment next = table.get(table.indexOfSequence(segment.header().lastSequence() + 1));
+        info = next.header().before();
+        offset = segment.end();
     }
 
     private void copyFrame(RecordStore.MergeIndex index) {
@@ -453,7 +470,7 @@ final class SegmentMerger {
                 merged.usage().release(record);
             }
         }
-        if (movedCount == moveCount) {
+        if (movedCount == moveCount && !segments.releases().step(sources, Long.MAX_VALUE, index::onReleased)) {
             List<Segment> retired = sources;
             reset();
             segments.retire(retired);

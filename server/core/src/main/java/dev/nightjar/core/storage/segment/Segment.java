@@ -521,7 +521,7 @@ public final class Segment implements StoredRecord.Source {
         }
         long blocksStart = BlockChecksums.blockStart(from);
         long blocksEnd = BlockChecksums.blockEnd(to, limit);
-        long first = Math.max(SegmentHeader.BYTES, frameIndex.floor(blocksStart));
+        long first = frameAtOrBefore(blocksStart);
         long last = first;
         while (last < blocksEnd) {
             last += frameHeaderWithoutReadahead(last).totalBytes();
@@ -582,6 +582,15 @@ public final class Segment implements StoredRecord.Source {
         CRC32C crc = new CRC32C();
         crc.update(memory.asSlice(from, offset - from).asByteBuffer());
         return (int) crc.getValue();
+    }
+
+    long lastRevision() {
+        return lastRevision;
+    }
+
+    /** Returns the offset of the nearest indexed frame that does not start after an offset, or of the first frame. */
+    long frameAtOrBefore(long offset) {
+        return Math.max(SegmentHeader.BYTES, frameIndex.floor(offset));
     }
 
     /** Returns the offset of a frame that only lower revisions precede. */

@@ -38,6 +38,7 @@ public final class SegmentSet {
     private final Path dataDirectory;
     private final Unmapper unmapper;
     private final SegmentBacklog backlog = new SegmentBacklog(this::acquire, this::retain);
+    private final ReleaseQueue releases = new ReleaseQueue();
     private volatile SegmentTable table;
 
     /** Earlier tables that may still have readers. */
@@ -83,6 +84,11 @@ public final class SegmentSet {
             current = table;
         }
         return current;
+    }
+
+    /** Maintenance thread only. */
+    public ReleaseQueue releases() {
+        return releases;
     }
 
     public Backlog backlog() {

@@ -162,17 +162,6 @@ public final class SegmentTable implements RecordStore.Snapshot {
         return bytes;
     }
 
-    /** Counts a change as garbage. Returns its size, or 0 if its file is gone. */
-    public long release(long address) {
-        Segment segment = find(RecordAddress.fileId(address));
-        if (segment == null) {
-            return 0;
-        }
-        StoredRecord record = segment.readInBulk(RecordAddress.offset(address));
-        segment.usage().release(record);
-        return record.totalBytes();
-    }
-
     /** Returns the index of the segment that contains a sequence number. */
     public int indexOfSequence(int sequence) {
         return floorIndex(SegmentHeader::firstSequence, sequence);
@@ -207,14 +196,6 @@ public final class SegmentTable implements RecordStore.Snapshot {
     public @Nullable StoredRecord read(long address) {
         Segment segment = find(RecordAddress.fileId(address));
         return segment == null ? null : segment.read(RecordAddress.offset(address));
-    }
-
-    @Override
-    public RecordStore.RecordReader withReadahead() {
-        return address -> {
-            Segment segment = find(RecordAddress.fileId(address));
-            return segment == null ? null : segment.readInBulk(RecordAddress.offset(address));
-        };
     }
 
     @Override
