@@ -34,7 +34,6 @@ final class RenewalScenario implements Scenario {
 
     private static final Duration IDLE_WINDOW = Duration.ofSeconds(20);
     private static final String LOG_SYNCS = "etcd_disk_wal_fsync_duration_seconds_count";
-    private static final String WRITE_BYTES = "write_bytes: ";
 
     @Override
     public String name() {

@@ -43,6 +43,8 @@ public final class Compaction implements RecordStore.MergeIndex {
 
     private static final int SLABS_PER_STEP = 16;
 
+    private static final long MIN_REPLAY_LIMIT_BYTES = 1 << 20;
+
     /** A snapshot is written on close only if startup would otherwise replay at least this much. */
     static final long MIN_REPLAY_BYTES_FOR_FINAL_SNAPSHOT = 1 << 20;
 
@@ -60,6 +62,12 @@ public final class Compaction implements RecordStore.MergeIndex {
 
     /** The number of consecutive compactions that have begun while an index snapshot was due. */
     private int compactionsWhileSnapshotDue;
+
+    /** The size of the index at which a replay compacts it next. */
+    private long replayLimitBytes = MIN_REPLAY_LIMIT_BYTES;
+
+    /** Whether the index waits until a full queue of dropped changes is empty. */
+    private boolean drainingQueue;
 
     private boolean defragmenting;
     private boolean shortOfSpace;
@@ -96,6 +104,11 @@ public final class Compaction implements RecordStore.MergeIndex {
         return droppedBytes.get();
     }
 
+    /** Returns the heap that a running compaction holds. Thread-safe. */
+    public long heapBytes() {
+        return records.releaseQueueBytes();
+    }
+
     /** Gives up the hashes of unfinished compactions, each of which reads the whole store before it finishes. */
     public synchronized void skipHashes() {
         hashes.skipPending();
@@ -124,10 +137,29 @@ public final class Compaction implements RecordStore.MergeIndex {
     synchronized void compactIndexAtStartup(long loadedRevision) {
         long target = published.compactedRevision();
         if (loadedRevision < target) {
-            IndexCompaction.compactAll(index, target, records::drop);
+            IndexCompaction.compactAll(index, target, this::dropAtStartup);
             while (releaseStep(Long.MAX_VALUE)) {}
         }
         indexCompactedRevision = Math.max(loadedRevision, target);
+    }
+
+    /**
+     * Keeps the garbage in the log from filling the memory while an index is built without a snapshot.
+     *
+     * @param revision of the change that is replayed next
+     */
+    synchronized void compactIndexDuringReplay(long revision) {
+        if (index.offHeapBytes() > replayLimitBytes && revision <= published.compactedRevision()) {
+            IndexCompaction.compactAll(index, revision - 1, this::dropAtStartup);
+            replayLimitBytes = MIN_REPLAY_LIMIT_BYTES + index.offHeapBytes() / 8 * 9;
+        }
+    }
+
+    private void dropAtStartup(long address) {
+        records.drop(address);
+        if (records.isReleaseQueueFull()) {
+            while (releaseStep(Long.MAX_VALUE)) {}
+        }
     }
 
     /**
@@ -158,6 +190,10 @@ public final class Compaction implements RecordStore.MergeIndex {
             }
             current = beginIndexCompaction(target);
             indexCompaction = current;
+        }
+        drainingQueue = (drainingQueue || records.isReleaseQueueFull()) && releaseStep(Long.MAX_VALUE);
+        if (drainingQueue) {
+            return true;
         }
         long dropped = 0;
         for (int i = 0; i < PAGES_PER_STEP && dropped < maxRecords && !current.isDone(); i++) {

@@ -77,11 +77,12 @@ final class StoreState {
                 records.rejectIndexSnapshot(e);
                 rows.retain(_ -> false);
             }
+            boolean hasSnapshot = index != null;
             if (index == null) {
                 index = new KeyIndex();
             }
             StoreState state = new StoreState(records, index, rows, beforeFirstWrite, maxListedBytes);
-            state.replay(loadedRevision);
+            state.replay(hasSnapshot, loadedRevision);
             opened = true;
             return state;
         } finally {
@@ -94,8 +95,18 @@ final class StoreState {
         }
     }
 
-    private void replay(long loadedRevision) throws IOException {
-        records.replay(new StoreReplay(index, rows));
+    private void replay(boolean hasSnapshot, long loadedRevision) throws IOException {
+        StoreReplay replay = new StoreReplay(index, rows);
+        if (hasSnapshot) {
+            records.replay(replay);
+        } else {
+            records.replay((address, record) -> {
+                if (record.type().isChange()) {
+                    compaction.compactIndexDuringReplay(record.revision());
+                }
+                replay.record(address, record);
+            });
+        }
 
         changeBytesInUse.set(records.changeBytesInUse());
         compaction.compactIndexAtStartup(loadedRevision);

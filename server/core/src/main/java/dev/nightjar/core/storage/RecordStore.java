@@ -64,6 +64,12 @@ public interface RecordStore extends AutoCloseable {
     /** Queues an unreachable change for {@link #releaseStep}, unless its file is gone. Reads nothing. */
     void drop(long address);
 
+    /** Returns the heap that the queue of {@linkplain #drop dropped} changes takes. Thread-safe. */
+    long releaseQueueBytes();
+
+    /** Returns whether the dropped changes should be released before more are dropped. */
+    boolean isReleaseQueueFull();
+
     /**
      * Reads some of the dropped changes in log order, and counts them as garbage.
      *

@@ -189,7 +189,7 @@ class CompactionTest {
     }
 
     @Test
-    void long_history_is_compacted_in_steps_between_which_a_snapshot_is_consistent() throws IOException {
+    void long_history_is_compacted_in_steps_that_a_snapshot_waits_for() throws IOException {
         FaultyFileSystem files = new FaultyFileSystem();
         SegmentLog.Options options =
                 new SegmentLog.Options(TestFileSystems.of(files), Path.of("/store"), 32 << 20, 7, Runnable::run);

@@ -16,6 +16,8 @@ import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.common.fs.ForwardingFileSystem;
 import dev.nightjar.common.fs.PageCache;
 import dev.nightjar.core.mvcc.offline.StoreStats;
+import dev.nightjar.core.mvcc.rows.Row;
+import dev.nightjar.core.mvcc.rows.RowTable;
 import dev.nightjar.core.range.KeyRange;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.log.SegmentLog;
@@ -23,6 +25,9 @@ import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
@@ -30,6 +35,7 @@ import java.util.Random;
 import java.util.SequencedSet;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -145,6 +151,75 @@ class ReadAmplificationTest {
                 compactAll(store);
                 assertThat(store.compaction().isIndexSnapshotDue()).isTrue();
             }
+        }
+    }
+
+    @Test
+    void queue_of_dropped_changes_is_limited() throws IOException {
+        int limit = 10_000;
+        try (MvccStore store = MvccStore.open(
+                SegmentLog.open(new SegmentLog.Options(files, DIRECTORY, 512 << 10, 7, Runnable::run, limit)))) {
+            fill(store, 2000, 500);
+            compact(store, store.currentRevision());
+            long peak = 0;
+            while (store.compaction().compactIndexStep(1)) {
+                peak = Math.max(peak, store.compaction().heapBytes());
+            }
+
+            assertThat(peak).isBetween((long) limit, 2L * limit);
+            assertThat(store.compaction().heapBytes()).isZero();
+            assertThat(store.sizeInUseBytes()).isEqualTo(retainedBytes(store));
+        }
+    }
+
+    @Test
+    void replay_without_a_snapshot_drops_garbage_before_it_ends() throws IOException {
+        try (MvccStore store = open(files)) {
+            for (int i = 0; i < 6000; i++) {
+                String key = i % 4000 + "k".repeat(500);
+                StoreTestUtil.put(store, key, "");
+                if (i % 7 != 0) {
+                    StoreTestUtil.delete(store, key);
+                }
+            }
+            store.putRow(1, new byte[1], new byte[1]);
+            compact(store, store.currentRevision() - 100);
+            compactAll(store);
+
+            SegmentLog log = StoreTestUtil.log(files.copy(), DIRECTORY.toString());
+            List<Long> queuedAtLastRecord = new ArrayList<>();
+            try (MvccStore restarted =
+                    MvccStore.open(log, new RowListener(1, () -> queuedAtLastRecord.add(log.releaseQueueBytes())))) {
+                assertThat(queuedAtLastRecord).singleElement().isNotEqualTo(0L);
+                assertThat(retainedBytes(restarted))
+                        .isEqualTo(retainedBytes(store))
+                        .isEqualTo(log.changeBytesInUse());
+                assertThat(restarted.hash(0, StoreTestUtil.NEVER)).isEqualTo(store.hash(0, StoreTestUtil.NEVER));
+            }
+        }
+    }
+
+    /** Runs an action when a row is replayed, and keeps nothing. */
+    private record RowListener(int type, Runnable onPut) implements RowTable {
+        @Override
+        public byte @Nullable [] put(byte[] id, byte[] body) {
+            onPut.run();
+            return null;
+        }
+
+        @Override
+        public byte @Nullable [] get(byte[] id) {
+            return null;
+        }
+
+        @Override
+        public byte @Nullable [] remove(byte[] id) {
+            return null;
+        }
+
+        @Override
+        public Iterator<Row> rows() {
+            return Collections.emptyIterator();
         }
     }
 

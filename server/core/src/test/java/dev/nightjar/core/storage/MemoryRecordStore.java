@@ -245,4 +245,14 @@ public final class MemoryRecordStore implements RecordStore {
     public @Nullable MemorySegment allocateFileBacked(Arena arena, long bytes) {
         return null;
     }
+
+    @Override
+    public long releaseQueueBytes() {
+        return 0;
+    }
+
+    @Override
+    public boolean isReleaseQueueFull() {
+        return false;
+    }
 }

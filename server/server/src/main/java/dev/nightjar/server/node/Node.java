@@ -424,7 +424,12 @@ public final class Node implements AutoCloseable {
         long freeHeapBytes = pool.free(Resource.HEAP);
         long replacedBytes = retentionLimiter.limitReplacedIndexes(store.replacedHeapBytes(), freeHeapBytes);
         pool.setServerUse(
-                Resource.HEAP, Use.CACHES, watches.limitHistory(freeHeapBytes) + unreservedBytes + replacedBytes);
+                Resource.HEAP,
+                Use.CACHES,
+                watches.limitHistory(freeHeapBytes)
+                        + unreservedBytes
+                        + replacedBytes
+                        + store.compaction().heapBytes());
         pool.setServerUse(
                 Resource.OFF_HEAP,
                 Use.CACHES,

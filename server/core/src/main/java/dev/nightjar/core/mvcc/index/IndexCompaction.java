@@ -67,9 +67,7 @@ public final class IndexCompaction {
 
     /** Returns the addresses of the records that the last step dropped. */
     public long[] dropped() {
-        long[] addresses = Arrays.copyOf(dropped, droppedCount);
-        Arrays.sort(addresses); // the caller reads the records, and readahead works only forwards
-        return addresses;
+        return Arrays.copyOf(dropped, droppedCount);
     }
 
     public void step() {

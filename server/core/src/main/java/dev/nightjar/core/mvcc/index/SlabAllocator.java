@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  * A block's id encodes its slab and offset, and is never 0. New blocks go to the lowest slab that has space, so {@linkplain
  * #defragment moving} each block once leaves at most one partly used slab in each class.
  */
+@SuppressWarnings("MustBeClosedChecker") // each arena is closed with its slab
 final class SlabAllocator implements AutoCloseable {
     static final int SLAB_BYTES = 128 << 10;
 

@@ -101,7 +101,8 @@ public final class SegmentLog implements RecordStore {
      * @param segmentBytes target segment size, normally {@link #SEGMENT_BYTES}
      * @param newStoreId random ID to use if the log has to be created
      * @param background runs fsyncs, unmapping and parallel recovery scans
-     * @param nativeFrameBytes a larger frame or replaced index is backed by a temporary file
+     * @param nativeFrameBytes a larger frame or replaced index is backed by a temporary file; also limits the queue of
+     *     dropped changes
      */
     public record Options(
             FileSystem files,
@@ -318,6 +319,16 @@ public final class SegmentLog implements RecordStore {
     @Override
     public void drop(long address) {
         segments.releases().add(table(), address);
+    }
+
+    @Override
+    public long releaseQueueBytes() {
+        return segments.releases().heapBytes();
+    }
+
+    @Override
+    public boolean isReleaseQueueFull() {
+        return releaseQueueBytes() > options.nativeFrameBytes;
     }
 
     @Override

@@ -21,7 +21,7 @@ final class DroppedRecords {
     private static final int BYTES_PER_BIT = StoredRecord.HEADER_BYTES;
 
     /** The offsets, shifted by {@link Integer#MIN_VALUE} so that they sort as signed numbers. */
-    private int[] offsets = new int[2];
+    private int[] offsets = new int[0];
 
     private boolean sorted;
     private @Nullable BitSet bitmap;
@@ -47,7 +47,7 @@ final class DroppedRecords {
 
     private void grow(int bitmapBits) {
         if (2L * offsets.length * Integer.SIZE <= bitmapBits) {
-            offsets = Arrays.copyOf(offsets, 2 * offsets.length);
+            offsets = Arrays.copyOf(offsets, Math.max(2, 2 * offsets.length));
             return;
         }
         BitSet bits = new BitSet(bitmapBits);
@@ -56,6 +56,10 @@ final class DroppedRecords {
         }
         bitmap = bits;
         offsets = new int[0];
+    }
+
+    long heapBytes() {
+        return bitmap == null ? (long) offsets.length * Integer.BYTES : bitmap.size() / Byte.SIZE;
     }
 
     boolean isEmpty() {

@@ -12,6 +12,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
 
 /**
@@ -30,11 +31,21 @@ public final class ReleaseQueue {
             Comparator.comparingInt((Segment segment) -> segment.header().firstSequence())
                     .thenComparingInt(segment -> segment.header().fileId()));
 
+    private final AtomicLong heapBytes = new AtomicLong();
+
+    /** Returns the size of the queue. Thread-safe. */
+    public long heapBytes() {
+        return heapBytes.get();
+    }
+
     /** Queues a change, unless its file is gone. Reads nothing. */
     public void add(SegmentTable table, long address) {
         Segment segment = table.find(RecordAddress.fileId(address));
         if (segment != null) {
-            pending.computeIfAbsent(segment, Pending::new).add(RecordAddress.offset(address));
+            Pending queued = pending.computeIfAbsent(segment, Pending::new);
+            long before = queued.dropped.heapBytes();
+            queued.add(RecordAddress.offset(address));
+            heapBytes.addAndGet(queued.dropped.heapBytes() - before);
         }
     }
 
@@ -65,6 +76,7 @@ public final class ReleaseQueue {
             }
             if (next.dropped.isEmpty()) {
                 pending.remove(segment);
+                heapBytes.addAndGet(-next.dropped.heapBytes());
             }
         }
         return false;
