@@ -124,7 +124,9 @@ final class Endurance {
         values.put("Put alone, p50 (ms)", puts.getValueAtPercentile(50) / 1e6);
         values.put("List of all keys, p50 (ms)", lists.getValueAtPercentile(50) / 1e6);
         if (trial.isNightjar()) {
-            values.put("Key index (MiB)", sampler.indexMib());
+            values.put("Key index (MiB)", sampler.metricMib("nightjar_store_index_bytes"));
+            values.put("Committed heap (MiB)", sampler.metricMib("go_memstats_heap_sys_bytes"));
+            values.put("Deleted files held (MiB)", sampler.metricMib("nightjar_store_removed_bytes"));
         }
         trial.report(
                 Row.named("Endurance").size(traffic.revision(), "revisions").sample(values));

@@ -47,7 +47,7 @@ final class Sampler {
         values.put("Descriptors", countEntries("fd"));
         values.put("Threads", countEntries("task"));
         values.put("Watchers", member.metric("etcd_debugging_mvcc_watcher_total"));
-        values.put("Store in use (MiB)", member.metric("etcd_mvcc_db_total_size_in_use_in_bytes") / MIB);
+        values.put("Store in use (MiB)", metricMib("etcd_mvcc_db_total_size_in_use_in_bytes"));
         values.put("Revisions per second", revisions * 1e9 / (nanos - lastNanos));
         lastIo = io;
         lastRevision = revision;
@@ -55,9 +55,8 @@ final class Sampler {
         return values;
     }
 
-    /** Nightjar only. */
-    double indexMib() throws IOException {
-        return member.metric("nightjar_store_index_bytes") / MIB;
+    double metricMib(String name) throws IOException {
+        return member.metric(name) / MIB;
     }
 
     private static double anonymousMib(Member process) {
