@@ -20,6 +20,7 @@ import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.core.mvcc.Change.RetainedChanges;
 import dev.nightjar.core.mvcc.offline.StoreCheck;
 import dev.nightjar.core.mvcc.offline.StoreStats;
+import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.log.Checkpoint;
 import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
@@ -46,7 +47,11 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -284,6 +289,24 @@ class MappingLifetimeTest {
                     .containsOnly(store.replacedOffHeapBytes() + store.replacedHeapBytes());
         }
         assertThat(store.replacedOffHeapBytes()).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    @EnabledOnOs(OS.LINUX)
+    void obsolete_files_that_a_reader_retains_are_not_resident(boolean replaced) throws IOException {
+        putMany(store, KEYS, "v".repeat(20_000));
+        try (RecordStore.Snapshot _ = store.state().records.snapshot();
+                ReadView _ = replaced ? store.view(0) : null) {
+            assertThat(store.range(all()).kvs()).hasSize(KEYS);
+            if (replaced) {
+                installCompactedSnapshot();
+            } else {
+                overwriteAndMerge();
+            }
+            assertThat(store.deletedBytes()).isGreaterThan(4_000_000);
+            assertThat(StoreTestUtil.residentBytes(directory)).isLessThan(1_000_000);
+        }
     }
 
     private void installCompactedSnapshot() throws IOException {

@@ -22,6 +22,7 @@ import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -193,5 +194,19 @@ public final class StoreTestUtil {
         return store.range(query).kvs().stream()
                 .map(view -> new String(view.key(), UTF_8) + "=" + text(view.value()))
                 .toList();
+    }
+
+    /** Returns the resident size of the mapped files in a directory. Linux only. */
+    public static long residentBytes(Path directory) throws IOException {
+        long kibibytes = 0;
+        boolean inDirectory = false;
+        for (String line : Files.readAllLines(Path.of("/proc/self/smaps"))) {
+            if (line.matches("[0-9a-f]+-.*")) {
+                inDirectory = line.contains(directory.toRealPath().toString());
+            } else if (inDirectory && line.startsWith("Rss:")) {
+                kibibytes += Long.parseLong(line.replaceAll("\\D", ""));
+            }
+        }
+        return kibibytes << 10;
     }
 }

@@ -265,6 +265,7 @@ public final class Segment implements StoredRecord.Source {
     Arena remap() throws IOException {
         Arena previous = mapping();
         Arena next = Arena.ofShared();
+        unload();
         memory = requireFile().map(end, next);
         mapping = next;
         return previous;
@@ -316,6 +317,11 @@ public final class Segment implements StoredRecord.Source {
             loaded = false;
             unload(memory);
         }
+    }
+
+    /** Like {@link #unloadIfIdle}, at once. For a mapping that only slow readers will keep. */
+    void unload() {
+        unload(memory);
     }
 
     private static void unload(MemorySegment mapped) {

@@ -202,6 +202,7 @@ public final class SegmentSet {
      * that happens after their last reader has finished.
      */
     public void retire(List<Segment> sources) throws IOException {
+        sources.forEach(Segment::unload);
         publish(SegmentTable::withoutRetired).close();
         unmapper.unmapUnused();
         if (!files.locksMappedFiles()) {
@@ -217,11 +218,12 @@ public final class SegmentSet {
         Segment.closeAll(table.segments());
     }
 
-    /** Closes all files without syncing. The mappings stay. */
+    /** Closes all files without syncing. The mappings stay, but are unloaded. */
     public void closeFiles() throws IOException {
         SegmentTable all = table;
         for (int i = 0; i < all.count(); i++) {
             all.get(i).closeFile();
+            all.get(i).unload();
         }
     }
 

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.storage.log;
 
+import static dev.nightjar.core.mvcc.StoreTestUtil.residentBytes;
 import static dev.nightjar.core.storage.TestRecords.append;
 import static dev.nightjar.core.storage.TestRecords.info;
 import static dev.nightjar.core.storage.TestRecords.put;
@@ -24,7 +25,6 @@ import dev.nightjar.core.storage.StoreFailedException;
 import dev.nightjar.core.storage.StoredRecord;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -128,19 +128,6 @@ class SegmentLogTest {
             assertThat(residentBytes(directory)).isZero();
             assertThat(readAll(log)).hasSize(revisions);
         }
-    }
-
-    private static long residentBytes(Path directory) throws IOException {
-        long kibibytes = 0;
-        boolean inDirectory = false;
-        for (String line : Files.readAllLines(Path.of("/proc/self/smaps"))) {
-            if (line.matches("[0-9a-f]+-.*")) {
-                inDirectory = line.contains(directory.toRealPath().toString());
-            } else if (inDirectory && line.startsWith("Rss:")) {
-                kibibytes += Long.parseLong(line.replaceAll("\\D", ""));
-            }
-        }
-        return kibibytes << 10;
     }
 
     @Test
