@@ -24,10 +24,17 @@ import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
 import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.core.mvcc.index.IndexCompaction;
 import dev.nightjar.core.mvcc.index.IndexScan;
+import dev.nightjar.core.range.KeyRange;
+import dev.nightjar.core.range.KeyRangeSet;
 import dev.nightjar.core.storage.FaultyFileSystem;
 import dev.nightjar.core.storage.MemoryRecordStore;
 import dev.nightjar.core.storage.RecordStore;
 import dev.nightjar.core.storage.log.SegmentLog;
+import dev.nightjar.core.watch.catchup.ChunkedRevision;
+import dev.nightjar.core.watch.history.EventHistory;
+import dev.nightjar.core.watch.history.WatchHistory;
+import dev.nightjar.core.watch.model.WatchLimits;
+import dev.nightjar.core.watch.model.WatchOptions;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -37,6 +44,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 @AlsoWithWindowsRules
 class CompactionTest {
@@ -104,21 +113,7 @@ class CompactionTest {
     void iterator_finds_moved_previous_values_again_after_their_compaction() throws IOException {
         int keys = 1500;
         try (MvccStore store = MvccStore.open(StoreTestUtil.log(new FaultyFileSystem(), "/store"))) {
-            for (int i = 0; i < keys; i++) {
-                put(store, "key" + i, "old");
-                put(store, "garbage", "x".repeat(200));
-            }
-            WriteTxn txn = store.begin();
-            for (int i = 0; i < keys; i++) {
-                txn.put(bytes("key" + i), ByteBuffer.wrap(bytes("new")), 0);
-            }
-            txn.end();
-            commit(store);
-            long revision = store.publishedRevision();
-            store.compact(revision - 1);
-            commit(store);
-            compactAll(store);
-            merge(store);
+            long revision = overwriteAndMovePrevious(store, keys);
             try (RevisionChanges changes =
                     Objects.requireNonNull(store.changes().revisions(revision, revision))) {
                 List<byte[]> before = previousValues(changes);
@@ -133,6 +128,62 @@ class CompactionTest {
                         .hasSizeLessThan(keys);
             }
         }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"true, true", "true, false", "false, true", "false, false"})
+    void chunked_response_fails_before_it_omits_a_measured_previous_value(boolean fragment, boolean compacted)
+            throws IOException {
+        try (MvccStore store = MvccStore.open(StoreTestUtil.log(new FaultyFileSystem(), "/store"))) {
+            long revision = overwriteAndMovePrevious(store, 100);
+            ChunkedRevision response = new ChunkedRevision(
+                    new WatchHistory(store.changes(), new EventHistory(1 << 20, revision)),
+                    new WatchLimits.Revision(400, 1000, 10, 2),
+                    KeyRangeSet.of(Objects.requireNonNull(KeyRange.of(StoreTestUtil.ALL, StoreTestUtil.ALL))),
+                    new WatchOptions(false, false, false, true, fragment),
+                    revision,
+                    0,
+                    false,
+                    null);
+            while (!response.hasChunk() && response.failure() == null) {
+                response.read();
+            }
+            response.dropAddresses();
+            if (compacted) {
+                compactAndMerge(store);
+            }
+
+            while (!response.isFinished() && response.failure() == null) {
+                if (response.hasChunk()) {
+                    assertThat(response.takeChunk().prevKv(0)).isNotNull();
+                } else {
+                    response.read();
+                }
+            }
+
+            assertThat(response.isFinished()).isEqualTo(!compacted);
+            response.close();
+        }
+    }
+
+    /** Returns a revision whose previous values a merge has moved. */
+    private static long overwriteAndMovePrevious(MvccStore store, int keys) throws IOException {
+        for (int i = 0; i < keys; i++) {
+            put(store, "key" + i, "old");
+            put(store, "garbage", "x".repeat(200));
+        }
+        WriteTxn txn = store.begin();
+        for (int i = 0; i < keys; i++) {
+            txn.put(bytes("key" + i), ByteBuffer.wrap(bytes("new")), 0);
+        }
+        txn.end();
+        commit(store);
+        long revision = store.publishedRevision();
+        store.compact(revision - 1);
+        commit(store);
+        compactAll(store);
+        merge(store);
+        return revision;
     }
 
     private static List<byte[]> previousValues(RevisionChanges changes) {

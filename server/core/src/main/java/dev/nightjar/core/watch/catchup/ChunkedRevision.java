@@ -58,6 +58,10 @@ public final class ChunkedRevision {
     private long measuredBytes;
     private long producedBytes;
     private long bufferedBytes;
+
+    /** The number of unread events whose previous value was already compacted in the first read. */
+    private long missingPrevKvs;
+
     private @Nullable Change lookahead;
     private @Nullable EventBatch chunk;
     private boolean started;
@@ -181,12 +185,13 @@ public final class ChunkedRevision {
                 break;
             }
             if (matches(change)) {
-                if (catchingUp
-                        && needsPrevKv(change)
-                        && changes.previousLength(change) < 0
-                        && history.hasLostPrevious(change)) {
-                    phase = Phase.COMPACTED;
-                    return;
+                if (needsPrevKv(change) && changes.previousLength(change) < 0) {
+                    // As in etcd, a queued response is sent without the values that were compacted while it waited.
+                    if (catchingUp && history.hasLostPrevious(change)) {
+                        phase = Phase.COMPACTED;
+                        return;
+                    }
+                    missingPrevKvs++;
                 }
                 lastRevision = change.revision();
                 measuredBytes += sizeOf(change, changes);
@@ -208,8 +213,7 @@ public final class ChunkedRevision {
                 phase = Phase.COMPLETE;
                 finishChunk();
                 if (!options.fragment() && producedBytes != measuredBytes) {
-                    // Compaction removed a previous value whose address was dropped, so the announced length is wrong.
-                    throw new IllegalStateException("revision " + lastRevision + " is being compacted");
+                    throw new IllegalStateException("revision " + lastRevision + " does not have the announced length");
                 }
                 return;
             }
@@ -220,6 +224,10 @@ public final class ChunkedRevision {
                     return;
                 }
                 buffer(change, changes);
+                if (needsPrevKv(change) && prevKvs.getLast() == null && --missingPrevKvs < 0) {
+                    // Compaction has removed a previous value whose address was dropped.
+                    throw new IllegalStateException("revision " + lastRevision + " is being compacted");
+                }
             }
         }
     }
@@ -253,7 +261,7 @@ public final class ChunkedRevision {
     }
 
     private boolean needsPrevKv(Change change) {
-        return options.prevKv() && change.revision() != noPrevKvRevision;
+        return options.prevKv() && change.previousAddress() != 0 && change.revision() != noPrevKvRevision;
     }
 
     private boolean matches(Change change) {
