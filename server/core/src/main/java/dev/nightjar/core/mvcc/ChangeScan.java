@@ -39,6 +39,8 @@ public final class ChangeScan {
     /** The first revision of that key that has not been visited. */
     private long nextRevision;
 
+    private long newestSkippedRevision;
+
     /**
      * A change in the index.
      *
@@ -89,6 +91,11 @@ public final class ChangeScan {
             chunk.found.forEach(change -> visitor.accept(change, log));
         }
         return nextKey != null;
+    }
+
+    /** Returns the revision of the newest change that a step has skipped as too old, or 0 if there is none. */
+    public long newestSkippedRevision() {
+        return newestSkippedRevision;
     }
 
     /** Returns whether all keys up to this one have been visited. */
@@ -210,7 +217,14 @@ public final class ChangeScan {
             }
             if (tryAcquire()) {
                 long newest = entry.wordAt(published.revision());
-                long from = Math.max(Math.max(fromRevision, nextRevision), oldestRetained(entry));
+                long oldest = oldestRetained(entry);
+                if (newestSkippedRevision < fromRevision - 1) {
+                    long skipped = ChangeWord.revision(entry.wordAt(fromRevision - 1));
+                    if (skipped >= oldest) {
+                        newestSkippedRevision = Math.max(newestSkippedRevision, skipped);
+                    }
+                }
+                long from = Math.max(Math.max(fromRevision, nextRevision), oldest);
                 entry.forEachChange(
                         from, toRevision, (word, address) -> add(new Found(key, word, address, word == newest)));
             }

@@ -74,6 +74,25 @@ class LogScanTest {
         assertThat(steps).isLessThan(changes / ChangeScan.STEP_LIMIT / 3);
     }
 
+    @ParameterizedTest
+    @CsvSource({"0, 10, 2", "1000, 0, 1"})
+    void revisions_of_other_keys_cost_no_walks_of_the_index(long minRevision, int entries, int walks) {
+        int keys = 10_000;
+        write(keys, 20, i -> "a%06d".formatted(i));
+        write(40_000, 1, _ -> "b");
+        LogRequest request =
+                LogRequest.newBuilder().setLimit(10).setMinRevision(minRevision).build();
+        LogScan scan = new LogScan(store, StoreTestUtil.bytes("a"), StoreTestUtil.bytes("b"), request, true);
+
+        int steps = 0;
+        while (scan.step()) {
+            steps++;
+        }
+
+        assertThat(scan.finish().getEntriesList()).hasSize(entries);
+        assertThat(steps - entries).isLessThan((walks + 1) * keys / ChangeScan.STEP_LIMIT);
+    }
+
     @Test
     void pages_from_the_log_have_the_changes_of_the_index() {
         write(30_000, 3, i -> "%06d".formatted(i * 7919 % 20_000));

@@ -29,6 +29,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Two searches for the newest changes take turns until one of them has covered the page. The index is cheap for a
  * range with few keys; it is searched in growing windows of revisions, so that a page does not visit all older changes.
+ * Each window ends at the newest change that the previous one has skipped.
  * Reading the log backwards is cheap for a range that has much of the history. Then the page's records are read, in
  * log order.
  */
@@ -69,6 +70,9 @@ public final class LogScan {
     private long windowFirst;
     private long windowLast;
 
+    /** The total size of the finished windows, without the gaps between them. */
+    private long searchedRevisions;
+
     private long steps;
     private long pageBytes;
 
@@ -89,7 +93,7 @@ public final class LogScan {
         this.store = store;
         this.from = from;
         this.end = end;
-        this.minRevision = request.getMinRevision();
+        this.minRevision = Math.max(1, request.getMinRevision());
         this.maxRevision = bounded ? request.getMaxRevision() : revision;
         this.afterKey = bounded ? request.getAfterKey().toByteArray() : new byte[0];
         this.limit = request.getLimit() == 0 ? Integer.MAX_VALUE : request.getLimit();
@@ -125,9 +129,11 @@ public final class LogScan {
                 Math.max(oldest, windowFirst), windowLast, (change, _) -> offer(change.key(), change.revision()));
         // Within one revision a page is in key order, so later keys cannot enter it.
         if (!more || (overflow != null && overflow.revision() == windowLast && indexSearch.isPast(overflow.key()))) {
-            long covered = maxRevision - windowFirst + 1;
-            windowLast = windowFirst - 1;
-            windowFirst -= Math.max(WINDOW_GROWTH * covered, Math.min(limit, MAX_PAGE_BYTES / ENTRY_BYTES) + 1L);
+            boolean sawAllKeys = !more && (windowLast < maxRevision || afterKey.length == 0);
+            searchedRevisions += windowLast - windowFirst + 1;
+            windowLast = sawAllKeys ? indexSearch.newestSkippedRevision() : windowFirst - 1;
+            windowFirst = windowLast
+                    - Math.max(WINDOW_GROWTH * searchedRevisions, Math.min(limit, MAX_PAGE_BYTES / ENTRY_BYTES));
             indexSearch = new ChangeScan(store, from, end);
         }
     }
