@@ -63,13 +63,9 @@ final class LogSyncer {
         return position;
     }
 
-    /** Syncs the recovered segments, which after a process crash may exist only in the page cache. */
+    /** Syncs the active segment and the directory. {@link Recovery} has synced the other segments. */
     void syncRecovered() throws IOException {
-        SegmentTable table = segments.table();
-        for (int i = 0; i < table.count() - 1; i++) {
-            table.get(i).seal();
-        }
-        Segment active = table.last();
+        Segment active = segments.table().last();
         active.sync(active.end());
         segments.syncDirectory();
         position = active.endPosition();

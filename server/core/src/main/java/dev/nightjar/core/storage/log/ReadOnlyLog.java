@@ -59,9 +59,6 @@ public final class ReadOnlyLog implements AutoCloseable {
 
     static ReadOnlyLog openData(FileSystem files, Path data) throws IOException {
         Recovery.Result inspection = Recovery.inspect(files, data, syncedPosition(files, data), false, null);
-        for (Segment segment : inspection.segments()) {
-            segment.closeFile();
-        }
         return new ReadOnlyLog(files, data, inspection);
     }
 

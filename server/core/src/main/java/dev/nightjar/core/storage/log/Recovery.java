@@ -80,7 +80,7 @@ final class Recovery {
     /**
      * The recovered log.
      *
-     * @param segments at least one, with open files
+     * @param segments at least one; all but the last are sealed, and a dry run leaves no file open
      * @param last the state after the last frame
      * @param nextFileId the lowest file ID that has never been used
      * @param findings what a dry run would have truncated or deleted
@@ -210,15 +210,30 @@ final class Recovery {
             if (damage != null) {
                 repair(damage, names.subList(scanned - 1, names.size()));
             }
-            for (Segment segment : segments) {
-                segment.mapWritten();
-            }
+            mapSegments();
             Result result = new Result(List.copyOf(segments), last, nextFileId, List.of());
             complete = true;
             return result;
         } finally {
             if (!complete) {
                 Segment.closeAll(segments);
+            }
+        }
+    }
+
+    /**
+     * Opens one file at a time, because there can be more segments than free descriptors. Sealing syncs a segment,
+     * which after a process crash may exist only in the page cache.
+     */
+    private void mapSegments() throws IOException {
+        for (int i = 0; i < segments.size(); i++) {
+            Segment segment = segments.get(i);
+            segment.openFile(files);
+            segment.mapWritten();
+            if (!repairing) {
+                segment.closeFile();
+            } else if (i < segments.size() - 1) {
+                segment.seal();
             }
         }
     }
@@ -243,7 +258,6 @@ final class Recovery {
         Damage damage = checkHeader(scan);
         Segment segment = scan.segment();
         if (damage != null || segment == null) {
-            scan.discard();
             // A crash cannot explain this: the first header is synced before the store exists, and a merged file before
             // it is renamed.
             if (segments.isEmpty() || scan.name().merged()) {
@@ -361,7 +375,7 @@ final class Recovery {
         }
         files.syncDirectory(directory);
         if (damage.segment != null) {
-            damage.segment.truncate(damage.offset);
+            damage.segment.truncate(files, damage.offset);
         }
     }
 

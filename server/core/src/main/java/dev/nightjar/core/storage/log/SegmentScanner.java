@@ -89,9 +89,7 @@ final class SegmentScanner implements AutoCloseable {
      */
     private SegmentScan scan(SegmentName name, FileWindow window) throws IOException {
         Path path = name.in(directory);
-        FileHandle file = files.open(path, OpenMode.READ_WRITE);
-        Segment segment = null;
-        try {
+        try (FileHandle file = files.open(path, OpenMode.READ)) {
             window.open(file, path.toString());
             SegmentHeader header = SegmentHeader.decode(window.seek(0, SegmentHeader.BYTES), path);
             if (header == null) {
@@ -100,23 +98,15 @@ final class SegmentScanner implements AutoCloseable {
             if (!SegmentName.of(header).equals(name)) {
                 return invalidHeader(name, path, "the segment header belongs to " + SegmentName.of(header));
             }
-            Segment candidate = new Segment(files, header, path, file);
+            Segment segment = new Segment(files, header, path, file.pageCache());
             SealedSegment known = indexSnapshot == null || indexSnapshot.storeId() != header.storeId()
                     ? null
                     : indexSnapshot.sealed().get(header.fileId());
-            SegmentScan scan;
             if (known != null && known.end() == window.size()) {
-                candidate.restore(known);
-                scan = new SegmentScan(name, path, candidate, known.last(), header.syncedPosition(), null);
-            } else {
-                scan = scanFrames(candidate, name, window);
+                segment.restore(known);
+                return new SegmentScan(name, path, segment, known.last(), header.syncedPosition(), null);
             }
-            segment = candidate;
-            return scan;
-        } finally {
-            if (segment == null) {
-                file.close();
-            }
+            return scanFrames(segment, name, window);
         }
     }
 
@@ -156,7 +146,7 @@ final class SegmentScanner implements AutoCloseable {
         return new SegmentScan(name, segment.path(), segment, last, syncedPosition, flaw);
     }
 
-    /** Returns the scan of the next file. The caller owns its segment. */
+    /** Returns the scan of the next file. */
     SegmentScan next() throws IOException {
         CompletableFuture<SegmentScan> pending = scans.get(next);
         while (!pending.isDone() && scanAhead(callerWindow)) {}
@@ -177,15 +167,12 @@ final class SegmentScanner implements AutoCloseable {
         next++;
     }
 
-    /** Waits for running scans and closes the segments that {@link #next} has not returned. */
+    /** Waits for running scans, so that no file is open afterwards. */
     @Override
-    public void close() throws IOException {
+    public void close() {
         int end = Math.min(nextUnclaimed.getAndSet(names.size()), names.size());
         for (int i = 0; i < end; i++) {
-            SegmentScan scan = scans.get(i).exceptionally(failure -> null).join();
-            if (scan != null) {
-                scan.discard();
-            }
+            var _ = scans.get(i).exceptionally(failure -> null).join();
         }
     }
 
@@ -195,7 +182,7 @@ final class SegmentScanner implements AutoCloseable {
     /**
      * The result of scanning one segment file in isolation. {@link Recovery} checks it against its neighbors.
      *
-     * @param segment the valid frames, with the file open; null if the header is invalid
+     * @param segment the valid frames, with the file closed; null if the header is invalid
      * @param last the state after the last valid frame
      * @param syncedPosition the highest synced position recorded in the file
      * @param flaw the first invalid offset, if any
@@ -206,12 +193,5 @@ final class SegmentScanner implements AutoCloseable {
             @Nullable Segment segment,
             FrameInfo last,
             long syncedPosition,
-            @Nullable Flaw flaw) {
-
-        void discard() throws IOException {
-            if (segment != null) {
-                segment.closeFile();
-            }
-        }
-    }
+            @Nullable Flaw flaw) {}
 }

@@ -108,12 +108,12 @@ public final class Segment implements StoredRecord.Source {
 
     private volatile Consumer<CorruptStoreException> corruptionListener = finding -> {};
 
-    public Segment(FileSystem files, SegmentHeader header, Path path, FileHandle file) {
+    /** Creates a segment whose file is closed. */
+    public Segment(FileSystem files, SegmentHeader header, Path path, PageCache pages) {
         this.truncatableWhileMapped = !files.locksMappedFiles();
         this.header = header;
         this.path = path;
-        this.file = file;
-        this.pages = file.pageCache();
+        this.pages = pages;
         this.lastRevision = header.before().revision();
     }
 
@@ -127,7 +127,8 @@ public final class Segment implements StoredRecord.Source {
         boolean created = false;
         try {
             file.writeFully(header.encode(), 0);
-            Segment segment = new Segment(files, header, path, file);
+            Segment segment = new Segment(files, header, path, file.pageCache());
+            segment.file = file;
             created = true;
             return segment;
         } finally {
@@ -241,6 +242,11 @@ public final class Segment implements StoredRecord.Source {
         unload(previous); // its pages would otherwise count twice in the resident memory
     }
 
+    /** Opens the file, which must be closed. For recovery only. */
+    public void openFile(FileSystem files) throws IOException {
+        file = files.open(path, OpenMode.READ_WRITE);
+    }
+
     /** Maps the file up to {@link #end}. */
     public void mapWritten() throws IOException {
         map(end);
@@ -275,11 +281,12 @@ public final class Segment implements StoredRecord.Source {
         return Objects.requireNonNull(mapping);
     }
 
-    /** Durably truncates the file. For recovery only, before the file is mapped. */
-    public void truncate(long offset) throws IOException {
-        FileHandle target = requireFile();
-        target.setSize(offset);
-        target.sync();
+    /** Durably truncates the file. For recovery only, before the file is opened and mapped. */
+    public void truncate(FileSystem files, long offset) throws IOException {
+        try (FileHandle target = files.open(path, OpenMode.READ_WRITE)) {
+            target.setSize(offset);
+            target.sync();
+        }
     }
 
     /** Syncs an unpublished segment if more than {@code bytes} are unsynced. */

@@ -71,6 +71,14 @@ class SegmentScannerTest {
     }
 
     @Test
+    void open_files_do_not_grow_with_the_number_of_segments() throws IOException {
+        Recovery.inspect(parallel, DATA, 0, false, null).close();
+        open(parallel).close();
+
+        assertThat(parallel.maxOpen).hasValueLessThanOrEqualTo(parallel.readParallelism());
+    }
+
+    @Test
     void first_corruption_is_reported_and_all_files_are_closed() throws IOException {
         List<String> names = sequential.list(DATA);
         for (String name : List.of(names.get(2), names.get(4))) {
@@ -99,6 +107,7 @@ class SegmentScannerTest {
     /** Allows parallel scans, counts open files, and can make one file unreadable. */
     private static final class ParallelFileSystem extends ForwardingFileSystem {
         final AtomicInteger open = new AtomicInteger();
+        final AtomicInteger maxOpen = new AtomicInteger();
         volatile String unreadable = "";
 
         ParallelFileSystem(FileSystem delegate) {
@@ -113,7 +122,7 @@ class SegmentScannerTest {
         @Override
         public FileHandle open(Path path, OpenMode mode) throws IOException {
             FileHandle handle = delegate.open(path, mode);
-            open.incrementAndGet();
+            maxOpen.accumulateAndGet(open.incrementAndGet(), Math::max);
             return new ForwardingFile(path, handle) {
                 @Override
                 public int read(ByteBuffer target, long position) throws IOException {
