@@ -17,13 +17,17 @@ import dev.nightjar.core.stamp.Stamp;
 import dev.nightjar.core.storage.Backlog;
 import dev.nightjar.core.storage.CorruptStoreException;
 import dev.nightjar.core.storage.FrameInfo;
+import dev.nightjar.core.storage.RecordAddress;
 import dev.nightjar.core.storage.RecordStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -33,9 +37,10 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
 import java.util.function.ObjLongConsumer;
 import java.util.function.Supplier;
-import java.util.stream.LongStream;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -503,7 +508,7 @@ public final class MvccStore implements AutoCloseable {
                     index.lock().unlockRead(stamp);
                 }
             }
-            scan.addresses.build().sorted().forEachOrdered(address -> {
+            scan.drainInFileOrder(address -> {
                 KvView leased = new KvView(RangeReader.read(scope::read, address));
                 visitor.accept(leased.key(), leased.lease());
             });
@@ -681,7 +686,8 @@ public final class MvccStore implements AutoCloseable {
 
     private static final class LeasedKeyScan extends IndexScan {
 
-        private final LongStream.Builder addresses = LongStream.builder();
+        /** Offsets take half the heap of addresses, and sorting copies only those of one file. */
+        private final NavigableMap<Integer, IntStream.Builder> offsetsByFile = new TreeMap<>();
 
         LeasedKeyScan(KeyIndex index) {
             super(index, new byte[0], null);
@@ -690,7 +696,20 @@ public final class MvccStore implements AutoCloseable {
         @Override
         protected void visit(Entry entry) {
             if (!ChangeWord.isTombstone(entry.word()) && ChangeWord.isLeased(entry.word())) {
-                addresses.add(entry.address());
+                offsetsByFile
+                        .computeIfAbsent(RecordAddress.fileId(entry.address()), _ -> IntStream.builder())
+                        .add((int) RecordAddress.offset(entry.address()));
+            }
+        }
+
+        void drainInFileOrder(LongConsumer addresses) {
+            while (!offsetsByFile.isEmpty()) {
+                Map.Entry<Integer, IntStream.Builder> file = offsetsByFile.pollFirstEntry();
+                file.getValue()
+                        .build()
+                        .sorted()
+                        .mapToLong(offset -> RecordAddress.of(file.getKey(), Integer.toUnsignedLong(offset)))
+                        .forEachOrdered(addresses);
             }
         }
     }

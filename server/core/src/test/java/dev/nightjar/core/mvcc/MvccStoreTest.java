@@ -20,6 +20,7 @@ import static dev.nightjar.core.mvcc.StoreTestUtil.text;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.sun.management.ThreadMXBean;
 import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
 import dev.nightjar.core.mvcc.WriteTxn.DeleteResult;
 import dev.nightjar.core.mvcc.index.KeyBytes;
@@ -32,11 +33,14 @@ import dev.nightjar.core.storage.MemoryRecordStore;
 import dev.nightjar.core.storage.StoreFailedException;
 import dev.nightjar.core.storage.log.SegmentLog;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.ObjLongConsumer;
 import org.junit.jupiter.api.Test;
 
 @AlsoWithWindowsRules
@@ -50,6 +54,33 @@ class MvccStoreTest {
             assertThat(store.currentRevision()).isEqualTo(1);
             put(store, "a", "1");
             assertThat(store.publishedRevision()).isEqualTo(2);
+        }
+    }
+
+    @Test
+    void leased_keys_are_ordered_in_a_few_bytes_each() throws IOException {
+        int keys = 20_000;
+        try (MvccStore store = MvccStore.open(log(new FaultyFileSystem(), "/store"))) {
+            for (int first = 0; first < keys; first += 1000) {
+                WriteTxn txn = store.begin();
+                for (int i = first; i < first + 1000; i++) {
+                    txn.put(bytes("key" + i), ByteBuffer.allocate(0), i + 1L);
+                }
+                txn.end();
+                commit(store);
+            }
+            List<Long> leases = new ArrayList<>();
+            store.forEachLeasedKey((_, lease) -> leases.add(lease));
+            assertThat(leases).hasSize(keys).isSorted();
+
+            var threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+            AtomicLong atFirstKey = new AtomicLong();
+            ObjLongConsumer<byte[]> visitor =
+                    (_, _) -> atFirstKey.compareAndSet(0, threads.getCurrentThreadAllocatedBytes());
+            long before = threads.getCurrentThreadAllocatedBytes();
+            store.forEachLeasedKey(visitor);
+
+            assertThat(atFirstKey.get() - before).isLessThan(10L * keys);
         }
     }
 
