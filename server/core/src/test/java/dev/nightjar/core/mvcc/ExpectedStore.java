@@ -9,8 +9,13 @@ import static dev.nightjar.core.mvcc.StoreTestUtil.all;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.core.mvcc.index.KeyIndex;
 import dev.nightjar.core.mvcc.rows.Row;
 import dev.nightjar.core.storage.MemoryRecordStore;
+import dev.nightjar.core.storage.RecordType;
+import dev.nightjar.core.storage.segment.Segment;
+import dev.nightjar.core.storage.segment.SegmentHeader;
+import dev.nightjar.core.storage.segment.SegmentTable;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -18,6 +23,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** Asserts that a store has the expected content after a number of batches. */
 final class ExpectedStore {
@@ -52,6 +58,39 @@ final class ExpectedStore {
                 .isEqualTo(model.range(ALL, ALL, model.revision).size());
         assertThat(events(store)).isEqualTo(expectedEvents(model));
         assertSameAsReplay(store, model);
+        checkUsage(store);
+    }
+
+    /** A merge deletes a segment unread if its counters say so, so they must never understate what it has to keep. */
+    static void checkUsage(MvccStore store) {
+        try (SegmentTable table = (SegmentTable) store.state().records.snapshot()) {
+            table.segments().forEach(segment -> checkUsage(segment, store.state().index));
+        }
+    }
+
+    /** Of a key's changes in one revision only the last is indexed and has to count. It keeps the others' segment. */
+    private static void checkUsage(Segment segment, KeyIndex index) {
+        AtomicLong rows = new AtomicLong();
+        AtomicLong reachable = new AtomicLong();
+        AtomicLong tombstones = new AtomicLong();
+        segment.replay(SegmentHeader.BYTES, (address, record) -> {
+            if (!record.type().isChange()) {
+                rows.addAndGet(record.totalBytes());
+            } else if (index.contains(record.key(), record.revision(), address)) {
+                reachable.addAndGet(record.totalBytes());
+            } else if (record.type() == RecordType.TOMBSTONE) {
+                tombstones.addAndGet(record.totalBytes());
+            }
+        });
+        assertThat(segment.liveBytes(true, Long.MAX_VALUE))
+                .as("reachable changes of %s", segment.path())
+                .isGreaterThanOrEqualTo(reachable.get());
+        assertThat(segment.liveBytes(false, Long.MAX_VALUE))
+                .as("reachable changes and rows of %s", segment.path())
+                .isGreaterThanOrEqualTo(reachable.get() + rows.get());
+        assertThat(segment.liveBytes(true, -1))
+                .as("reachable changes and tombstones of %s", segment.path())
+                .isGreaterThanOrEqualTo(reachable.get() + tombstones.get());
     }
 
     private void assertSameAsReplay(MvccStore store, Model model) throws IOException {

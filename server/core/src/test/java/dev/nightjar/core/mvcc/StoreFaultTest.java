@@ -109,6 +109,7 @@ class StoreFaultTest {
                         inject(fault);
                     }
                     step(store);
+                    ExpectedStore.checkUsage(store);
                 }
             } catch (StoreFailedException e) {
                 assertThat(fault)
