@@ -222,15 +222,20 @@ public final class KeyIndex implements AutoCloseable {
     }
 
     private void write(byte[] key, long word, long address) {
-        if (++writes % WRITES_PER_DEFRAGMENTATION_STEP == 0) {
-            defragmenter.step(root, VISITS_PER_DEFRAGMENTATION_STEP);
-        }
+        defragmentIfDue();
         newWord = word;
         newAddress = address;
         write(root, key, true);
         if (root.isOverfull()) {
             InnerNode right = root.split();
             root = InnerNode.parentOf(List.of(root, right), List.of(root.splitSeparator));
+        }
+    }
+
+    /** Invalidates the ids of pages and lists. */
+    private void defragmentIfDue() {
+        if (++writes % WRITES_PER_DEFRAGMENTATION_STEP == 0) {
+            defragmenter.step(root, VISITS_PER_DEFRAGMENTATION_STEP);
         }
     }
 
@@ -384,6 +389,7 @@ public final class KeyIndex implements AutoCloseable {
 
     /** Sets the address of a change; returns false if the change is not in the index. */
     public boolean updateAddress(byte[] key, long revision, long address) {
+        defragmentIfDue();
         int page = pageOf(key);
         int slot = pages.find(page, key);
         if (slot < 0 || ChangeWord.revision(pages.word(page, slot)) < revision) {
@@ -435,6 +441,7 @@ public final class KeyIndex implements AutoCloseable {
         }
         if (newAddress != oldAddress) {
             pages.setHistory(page, slot, history.setAddress(list, older.revision(), newAddress));
+            defragmentIfDue();
         }
         return true;
     }

@@ -26,7 +26,7 @@ final class SlabAllocator implements AutoCloseable {
     static final int SLAB_BYTES = 128 << 10;
 
     private static final int[] BLOCK_SIZES = {
-        24, 32, 48, 64, 96, 128, 160, 192, 256, 320, 384, 448, 512, 576, 768, 1024, 2048, 4096, 8192
+        24, 32, 48, 64, 96, 128, 160, 192, 256, 320, 384, 448, 512, 576, 640, 768, 1024, 2048, 4096, 8192
     };
 
     /** Ids encode offsets in this unit. */

@@ -12,7 +12,6 @@ import java.nio.ByteBuffer;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -81,18 +80,20 @@ class IndexMemoryTest {
         }
     }
 
-    @Test
-    void moving_the_records_does_not_enlarge_their_history() {
+    @ParameterizedTest
+    @ValueSource(ints = {500, 40_000})
+    void moving_the_records_hardly_enlarges_their_history(int keys) {
         int updates = 1_000_000;
         for (int i = 1; i <= updates; i++) {
-            put(index, i % 500);
+            put(index, i % keys);
         }
         long before = index.offHeapBytes();
         for (int i = 1; i <= updates; i++) {
-            assertThat(index.relocate(key(i % 500), i, addressOf(i), RecordAddress.of(99, 50L * i)))
+            assertThat(index.relocate(key(i % keys), i, addressOf(i), RecordAddress.of(99, 50L * i)))
                     .isTrue();
         }
-        assertThat(index.offHeapBytes()).isLessThan(before * 12 / 10);
+        index.freeMemory(Integer.MAX_VALUE);
+        assertThat(index.offHeapBytes()).isLessThan(before * 11 / 10);
     }
 
     private void put(KeyIndex target, int key) {
