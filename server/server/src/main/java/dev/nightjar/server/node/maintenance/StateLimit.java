@@ -227,8 +227,7 @@ public final class StateLimit {
         }
         limit = members.ofVoters();
         highUsages().forEach(usage -> warn(usage, "the replicated state is near its memory limit"));
-        boolean tooLarge =
-                members.isLearner() && usages(members.own()).anyMatch(usage -> usage.bytes() > usage.limitBytes());
+        boolean tooLarge = members.isLearner() && usages(members.own()).anyMatch(StateUsage::isExceeded);
         if (tooLarge && !outgrown) {
             LOG.error("this member needs more memory for the data; failing health checks");
         }

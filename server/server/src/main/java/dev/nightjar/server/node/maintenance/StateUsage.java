@@ -29,6 +29,11 @@ public record StateUsage(Resource resource, long bytes, long limitBytes, MemberI
         return bytes > limitBytes / 5 * 4;
     }
 
+    /** Members differ a little, so one with the memory of the voters may be slightly above the limit. */
+    boolean isExceeded() {
+        return bytes - limitBytes > limitBytes / RESERVE_DIVISOR;
+    }
+
     boolean isScarce() {
         return bytes > limitBytes / 10 * 9;
     }

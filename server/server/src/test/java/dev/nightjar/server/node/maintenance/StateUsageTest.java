@@ -19,4 +19,11 @@ class StateUsageTest {
 
         assertThat(usage.wouldStopWrites(currentLimit)).isEqualTo(stops);
     }
+
+    @ParameterizedTest
+    @CsvSource({"1010, false", "1100, true"})
+    void learner_that_is_as_full_as_the_voters_has_not_exceeded_its_limit(long bytes, boolean exceeded) {
+        assertThat(new StateUsage(Resource.OFF_HEAP, bytes, 1000, new MemberId(1)).isExceeded())
+                .isEqualTo(exceeded);
+    }
 }
