@@ -98,7 +98,7 @@ final class SegmentScanner implements AutoCloseable {
             if (!SegmentName.of(header).equals(name)) {
                 return invalidHeader(name, path, "the segment header belongs to " + SegmentName.of(header));
             }
-            Segment segment = new Segment(files, header, path, file.pageCache());
+            Segment segment = new Segment(files, header, path);
             SealedSegment known = indexSnapshot == null || indexSnapshot.storeId() != header.storeId()
                     ? null
                     : indexSnapshot.sealed().get(header.fileId());

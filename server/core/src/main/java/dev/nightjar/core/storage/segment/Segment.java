@@ -91,7 +91,7 @@ public final class Segment implements StoredRecord.Source {
     private long syncedBytes;
 
     private final BlockChecksums blocks = new BlockChecksums();
-    private final PageCache pages;
+    private PageCache pages = PageCache.RESIDENT; // set with the file, before the segment is shared
     private final boolean truncatableWhileMapped;
 
     // The last read from disk. A race affects only the size of the next one.
@@ -109,11 +109,10 @@ public final class Segment implements StoredRecord.Source {
     private volatile Consumer<CorruptStoreException> corruptionListener = finding -> {};
 
     /** Creates a segment whose file is closed. */
-    public Segment(FileSystem files, SegmentHeader header, Path path, PageCache pages) {
+    public Segment(FileSystem files, SegmentHeader header, Path path) {
         this.truncatableWhileMapped = !files.locksMappedFiles();
         this.header = header;
         this.path = path;
-        this.pages = pages;
         this.lastRevision = header.before().revision();
     }
 
@@ -127,8 +126,8 @@ public final class Segment implements StoredRecord.Source {
         boolean created = false;
         try {
             file.writeFully(header.encode(), 0);
-            Segment segment = new Segment(files, header, path, file.pageCache());
-            segment.file = file;
+            Segment segment = new Segment(files, header, path);
+            segment.setFile(file);
             created = true;
             return segment;
         } finally {
@@ -244,7 +243,12 @@ public final class Segment implements StoredRecord.Source {
 
     /** Opens the file, which must be closed. For recovery only. */
     public void openFile(FileSystem files) throws IOException {
-        file = files.open(path, OpenMode.READ_WRITE);
+        setFile(files.open(path, OpenMode.READ_WRITE));
+    }
+
+    private void setFile(FileHandle opened) {
+        file = opened;
+        pages = opened.pageCache();
     }
 
     /** Maps the file up to {@link #end}. */
