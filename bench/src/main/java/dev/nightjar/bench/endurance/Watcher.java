@@ -65,7 +65,7 @@ final class Watcher extends ClientCall.Listener<WatchResponse> {
         return taken;
     }
 
-    /** Resumes a watcher of all keys. It must receive every revision, until it is told of a compaction or evicted. */
+    /** Resumes a watcher of all keys. It must receive every revision, until it is compacted or evicted. */
     void checkAfterStall(long startRevision, long revision) throws InterruptedException {
         call.request(Integer.MAX_VALUE);
         synchronized (this) {

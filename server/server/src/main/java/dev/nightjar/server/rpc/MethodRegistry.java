@@ -78,7 +78,7 @@ public final class MethodRegistry {
         });
     }
 
-    /** Registers a unary method with an empty request, whose handler is told whether the call has a certain header. */
+    /** Registers a unary method with an empty request. The handler receives whether the given header is present. */
     public void unaryWithFlag(
             MethodDescriptor<? extends Message, ?> method,
             AccessPolicy policy,
