@@ -201,6 +201,7 @@ class ScenariosTest {
         // After the third sample, there are seven more cycles of history, and 56 more clients come and go.
         assertGrowth("Store in use (MiB)", 2, 0);
         assertGrowth("Key index (MiB)", 2, 0);
+        assertGrowth("Deleted files held (MiB)", 0, 4); // half of the quota
         assertGrowth("Watchers", 1, 8);
         assertGrowth("Descriptors", 1, 30);
         assertGrowth("Threads", 1, 20 + Runtime.getRuntime().availableProcessors()); // pools start threads on demand

@@ -35,7 +35,8 @@ final class Members {
     private int follower = 1;
 
     Members(Trial trial) throws IOException, InterruptedException {
-        // The default, or less in a short run. It limits what the stalled watcher retains, and the run must pass that limit.
+        // The default, or less in a short run. It limits what the stalled watcher retains, and the run must pass that
+        // limit.
         long quotaBytes = trial.scale().pick(8L << 20, 2L << 30);
         // etcd refuses to replace a member within five seconds of another's restart.
         cluster = trial.open(ClusterSpec.of(3)

@@ -344,8 +344,7 @@ public final class Compaction implements RecordStore.MergeIndex {
      */
     synchronized void writeFinalSnapshot() throws IOException {
         abortSnapshot();
-        // An unfinished compaction would have to read its dropped records first, and the next startup reads them
-        // anyway.
+        // An unfinished compaction would first have to read its dropped records, which the next startup reads too.
         if (indexCompaction == null && records.bytesSinceIndexSnapshot() >= MIN_REPLAY_BYTES_FOR_FINAL_SNAPSHOT) {
             try {
                 records.finishOrAbortMerge(this);
