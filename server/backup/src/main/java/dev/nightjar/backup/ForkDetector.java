@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -39,6 +40,7 @@ final class ForkDetector {
 
     private final Archive archive;
     private final boolean exclusive;
+    private final BooleanSupplier hasPeers;
     private final LongSupplier appliedIndex;
     private final Supplier<List<Timeline.Start>> epochs;
 
@@ -49,12 +51,18 @@ final class ForkDetector {
     private volatile Set<Long> ownEpochs = Set.of();
 
     /**
-     * @param exclusive whether the member restores itself at start; it then has no peer that could be ahead of it, and
-     *     tolerates no other history either
+     * @param exclusive whether the member restores itself at start; it then tolerates no other history
+     * @param hasPeers whether another member could be ahead of this one
      */
-    ForkDetector(Archive archive, boolean exclusive, LongSupplier appliedIndex, Supplier<List<Timeline.Start>> epochs) {
+    ForkDetector(
+            Archive archive,
+            boolean exclusive,
+            BooleanSupplier hasPeers,
+            LongSupplier appliedIndex,
+            Supplier<List<Timeline.Start>> epochs) {
         this.archive = archive;
         this.exclusive = exclusive;
+        this.hasPeers = hasPeers;
         this.appliedIndex = appliedIndex;
         this.epochs = epochs;
     }
@@ -144,7 +152,7 @@ final class ForkDetector {
         Lineage own = new Lineage(history, epochs.get());
         for (Part file : files) {
             if (!own.contains(file.upload())
-                    && (exclusive || (file.upload().history() == history && !continues(file, own, index)))) {
+                    && (file.upload().history() == history ? !continues(file, own, index) : exclusive)) {
                 if (fork.getAndSet(file) == null) {
                     LOG.atError()
                             .addKeyValue("backup-url", archive.url().toString())
@@ -160,7 +168,8 @@ final class ForkDetector {
 
     /** Returns whether a file may be from a peer that is merely ahead. */
     private boolean continues(Part file, Lineage own, long index) throws IOException {
-        return archive.read(file).lineage().mayInclude(own.upTo(index).epoch(), index);
+        return (!exclusive || hasPeers.getAsBoolean())
+                && archive.read(file).lineage().mayInclude(own.upTo(index).epoch(), index);
     }
 
     private static void onFailure(IOException failure) {

@@ -161,6 +161,7 @@ public final class Uploader implements AutoCloseable {
         forks = new ForkDetector(
                 archive,
                 config.restoresAtStart(),
+                () -> source.registries.members().all().size() > 1,
                 store::appliedIndex,
                 () -> source.registries.epochs().timeline().starts());
         Duration retryDelay = Collections.min(List.of(config.interval(), MAX_RETRY_DELAY));

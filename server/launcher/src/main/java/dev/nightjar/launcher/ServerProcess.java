@@ -25,6 +25,7 @@ import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
@@ -178,7 +179,7 @@ final class ServerProcess {
 
     /**
      * Exits because the server has stopped by itself; a restart recovers all acknowledged writes. Removal from the
-     * cluster is a normal exit.
+     * cluster is a normal exit, unless a supervisor's restart would undo it.
      */
     private void onServerStopped(Throwable cause) {
         if (stopping.get()) {
@@ -187,6 +188,14 @@ final class ServerProcess {
         }
         if (cause instanceof MemberRemovedException) {
             LOG.atWarn().addKeyValue("error", cause.getMessage()).log("server error");
+            if (config.cluster().isAuto()) {
+                LOG.warn("this process stays idle until it is stopped, because a restart would join the cluster again");
+                // Not on this thread, which belongs to the server.
+                Thread.ofPlatform()
+                        .name("nightjar-close")
+                        .start(Objects.requireNonNull(running.get()).close()::getAsBoolean);
+                return;
+            }
             LOG.warn("data-dir used by this member must be removed");
             exit.accept(Main.EXIT_OK);
             return;

@@ -19,9 +19,13 @@ import dev.nightjar.server.audit.AuditLog;
 import dev.nightjar.server.audit.AutomaticActionAuditor;
 import dev.nightjar.server.backup.BackupCoordinator;
 import dev.nightjar.server.backup.StartupRestore;
+import dev.nightjar.server.bootstrap.AutoBootstrap;
+import dev.nightjar.server.bootstrap.AutoPromotion;
 import dev.nightjar.server.bootstrap.Bootstrap;
 import dev.nightjar.server.bootstrap.BootstrapException;
 import dev.nightjar.server.bootstrap.Bootstrapper;
+import dev.nightjar.server.bootstrap.JoinClient;
+import dev.nightjar.server.bootstrap.JoinHandler;
 import dev.nightjar.server.budget.ResourceBudget;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.FeatureGates;
@@ -171,7 +175,7 @@ final class ServerStartup {
         WireServer metricsListener = ClientListener.openMetrics(
                 config, loops, node.pool, AccessController.sameOriginOnly(config, new CleanPathHandler(monitoring)));
         rollback.push(metricsListener::stopListening);
-        publish(node, config.client().advertiseUrls());
+        awaitCluster(node, enterCluster(node, loops));
         addresses.enableConnections(node.identityCheck);
 
         // Serve clients.
@@ -215,7 +219,7 @@ final class ServerStartup {
         List<ServerUrl> advertised =
                 ListenUrls.resolveAdvertised(config.client().advertiseUrls(), server.clientUrls());
         if (!advertised.equals(config.client().advertiseUrls())) {
-            publish(node, advertised);
+            awaitCluster(node, node.publish(ServerUrl.toStrings(advertised)));
         }
     }
 
@@ -284,28 +288,49 @@ final class ServerStartup {
         return backup;
     }
 
-    private Bootstrap bootstrap() throws StartupException, BootstrapException, UnusableFilesException {
+    private Bootstrap bootstrap()
+            throws StartupException, BootstrapException, ConfigException, ListenException, UnusableFilesException {
         ServerConfig.Member member = config.member();
         MemberInitializer.raiseTermOfRestore(
                 member.dataDir(), member.walDir(), environment.clock().millis());
         Bootstrapper.importEtcdData(config);
-        Bootstrap bootstrap = Bootstrapper.resolve(config);
-        BackupConfig backup = config.backup();
+        Bootstrap bootstrap;
+        if (config.cluster().isAuto()) {
+            try (AutoBootstrap auto = new AutoBootstrap(config, metrics)) {
+                bootstrap = initialize(auto.resolve());
+            }
+        } else {
+            bootstrap = initialize(Bootstrapper.resolve(config));
+        }
+        if (config.cluster().forceNew() && Identity.existsIn(member.dataDir())) {
+            MemberInitializer.forceNewCluster(
+                    member.dataDir(), member.walDir(), environment.clock().millis());
+        }
+        return bootstrap;
+    }
+
+    /** Writes the initial state if this member starts a cluster. */
+    private Bootstrap initialize(Bootstrap bootstrap)
+            throws StartupException, BootstrapException, UnusableFilesException {
+        ServerConfig.Member member = config.member();
+        if (bootstrap.voters().isEmpty() || Identity.existsIn(member.dataDir())) {
+            return bootstrap;
+        }
         var initializer =
                 new MemberInitializer(member.dataDir(), member.walDir(), bootstrap.identity(), bootstrap.members());
-        if (bootstrap.voters().size() > 1) {
-            initializer.bootstrap();
-        } else if (backup != null && backup.restoresAtStart() && !Identity.existsIn(member.dataDir())) {
+        BackupConfig backup = config.backup();
+        if (backup != null && backup.restoresAtStart()) {
             try (Archive source = Archive.open(backup.url(), backup.keyFile(), backup.oldKeyFiles())) {
                 restoredUpload = StartupRestore.run(backup, source, initializer, environment.clock());
             } catch (IOException e) {
                 throw new StartupException("cannot restore the backup: " + FileErrors.describe(e), e);
             }
-            bootstrap = Bootstrapper.resolve(config);
+            if (Identity.existsIn(member.dataDir())) {
+                return Bootstrapper.resolve(config);
+            }
         }
-        if (config.cluster().forceNew() && Identity.existsIn(member.dataDir())) {
-            MemberInitializer.forceNewCluster(
-                    member.dataDir(), member.walDir(), environment.clock().millis());
+        if (bootstrap.voters().size() > 1 || config.cluster().isAuto()) {
+            initializer.bootstrap();
         }
         return bootstrap;
     }
@@ -414,7 +439,16 @@ final class ServerStartup {
                 node.registries.members()::isReplica,
                 clusterId,
                 node.registries.version()::withPatch);
-        HttpHandler http = new HashKvHandler(clusterId, node.store::publishedRevision, corruption::hash, members);
+        var joins = new JoinHandler(
+                config,
+                node.raft,
+                node.registries,
+                node.reads.barrier(),
+                node.cluster,
+                new JoinClient(config, loops),
+                node.threads.tasks);
+        HttpHandler http =
+                new HashKvHandler(clusterId, node.store::publishedRevision, corruption::hash, joins.before(members));
         PeerListener listener = PeerListener.open(
                 config, loops, AccessController.sameOriginOnly(config, new CleanPathHandler(http)), connections, pool);
         rollback.push(listener::close);
@@ -438,11 +472,22 @@ final class ServerStartup {
         return listener;
     }
 
-    /** Commits this member's name and client URLs, which blocks until there is a quorum. */
-    private static void publish(Node node, List<ServerUrl> clientUrls) throws StartupException {
+    /** Commits this member's name and client URLs. One that has joined by itself also becomes a voter. */
+    private CompletableFuture<Void> enterCluster(Node node, EventLoops loops) {
+        List<String> clientUrls = ServerUrl.toStrings(config.client().advertiseUrls());
+        if (!config.cluster().isAuto()) {
+            return node.publish(clientUrls);
+        }
+        var promotion = new AutoPromotion(
+                config.cluster(), node.raft, node.registries.members(), node.cluster, node.threads.tasks);
+        promotion.stopWhenExcluded(new JoinClient(config, loops), node.stopped()::complete);
+        return node.awaitLeader().thenCompose(_ -> promotion.run(() -> node.publish(clientUrls)));
+    }
+
+    /** Waits for a step that needs a quorum. */
+    private static void awaitCluster(Node node, CompletableFuture<?> step) throws StartupException {
         try {
-            CompletableFuture.anyOf(node.publish(ServerUrl.toStrings(clientUrls)), node.stopped())
-                    .get();
+            CompletableFuture.anyOf(step, node.stopped()).get();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new StartupException("interrupted while waiting for a leader", e);
@@ -456,7 +501,9 @@ final class ServerStartup {
         if (node.stopped().isDone()) {
             Throwable reason = node.stopped().join();
             String message = String.valueOf(reason.getMessage());
-            boolean membershipError = reason instanceof MemberRemovedException || reason instanceof MemberLostException;
+            boolean membershipError = reason instanceof MemberRemovedException
+                    || reason instanceof MemberLostException
+                    || reason instanceof BootstrapException;
             throw new StartupException(membershipError ? message : "Raft failed during startup: " + message);
         }
     }

@@ -10,6 +10,7 @@ import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.server.node.AutomaticActionObserver;
 import io.grpc.Status;
@@ -17,7 +18,7 @@ import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Records the compactions, alarms and defragmentations that this member starts by itself. Thread-safe. */
+/** Records the compactions, alarms, defragmentations and membership changes that this member starts by itself. Thread-safe. */
 public final class AutomaticActionAuditor implements AutomaticActionObserver {
     private final AuditLog log;
 
@@ -45,6 +46,19 @@ public final class AutomaticActionAuditor implements AutomaticActionObserver {
     @Override
     public void onDefragmented(@Nullable Exception failure) {
         add("Defragment", Map.of(), failure == null ? Status.OK : Status.UNKNOWN.withDescription(failure.toString()));
+    }
+
+    @Override
+    public void onMembershipChanged(MemberChange change) {
+        String id = Long.toHexString(change.member().getID());
+        String urls = String.join(",", change.member().getPeerURLsList());
+        switch (change.kind()) {
+            case ADD -> add("MemberAdd", Map.of("peer-urls", urls, "learner", "true"), Status.OK);
+            case ADD_REPLICA -> add("AddReplica", Map.of("peer-urls", urls), Status.OK);
+            case REMOVE -> add("MemberRemove", Map.of("member", id), Status.OK);
+            case PROMOTE -> add("MemberPromote", Map.of("member", id), Status.OK);
+            case UPDATE, KEEP_ONLY, CONVERT_TO_REPLICA -> {}
+        }
     }
 
     private void add(String action, @Nullable Map<String, String> target, Status status) {

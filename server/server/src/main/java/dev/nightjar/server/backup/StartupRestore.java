@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Restores a sole member from its archive before it starts; see {@code --backup-restore}. */
+/** Restores the first member of a cluster from its archive before it starts; see {@code --backup-restore}. */
 public final class StartupRestore implements Restore.Listener {
     private static final Logger LOG = LoggerFactory.getLogger(StartupRestore.class);
 

@@ -42,9 +42,9 @@ record MembersClient(ServerConfig.Peer peer) {
     private static final Logger LOG = LoggerFactory.getLogger(MembersClient.class);
 
     /** Bounds the response of an untrusted server; far larger than any real member list. */
-    private static final int MAX_RESPONSE_BYTES = 1 << 20;
+    static final int MAX_RESPONSE_BYTES = 1 << 20;
 
-    private static final int OK = 200;
+    static final int OK = 200;
 
     /**
      * A cluster as reported by one of its members.
@@ -66,6 +66,10 @@ record MembersClient(ServerConfig.Peer peer) {
                         + ") has version " + protocol + ", and this member (Nightjar " + Version.NIGHTJAR
                         + ") has version " + Version.PEER_PROTOCOL + "; run the same release on all members");
             }
+        }
+
+        boolean contains(MemberId id) {
+            return members.stream().anyMatch(member -> member.getID() == id.value());
         }
 
         boolean isReplicaUrl(ServerUrl url) {
@@ -141,7 +145,7 @@ record MembersClient(ServerConfig.Peer peer) {
         }
     }
 
-    private TlsEndpoint tls() throws BootstrapException {
+    TlsEndpoint tls() throws BootstrapException {
         try {
             return TlsEndpoint.openForPeerHttp(peer.outbound());
         } catch (TlsFilesException e) {
@@ -151,11 +155,8 @@ record MembersClient(ServerConfig.Peer peer) {
 
     private static @Nullable Cluster fetch(
             SimpleHttpClient client, ServerUrl url, @Nullable TlsEndpoint tls, Duration timeout) {
-        SocketAddress address = url.scheme().isUnixSocket()
-                ? new DomainSocketAddress(url.socketPath())
-                : InetSocketAddress.createUnresolved(url.host(), url.port());
         CompletableFuture<SimpleHttpClient.Response> response =
-                client.get(address, tls == null ? null : tls.clientContext(), "/members");
+                client.get(addressOf(url), tls == null ? null : tls.clientContext(), "/members");
         try {
             return parseCluster(response.get(timeout.toMillis(), TimeUnit.MILLISECONDS));
         } catch (InterruptedException e) {
@@ -172,7 +173,13 @@ record MembersClient(ServerConfig.Peer peer) {
         return null;
     }
 
-    private static Cluster parseCluster(SimpleHttpClient.Response response) {
+    static SocketAddress addressOf(ServerUrl url) {
+        return url.scheme().isUnixSocket()
+                ? new DomainSocketAddress(url.socketPath())
+                : InetSocketAddress.createUnresolved(url.host(), url.port());
+    }
+
+    static Cluster parseCluster(SimpleHttpClient.Response response) {
         if (response.status() != OK) {
             throw new IllegalArgumentException("status " + response.status());
         }

@@ -96,12 +96,12 @@ final class BackupConfigReader {
             conflict = "--initial-cluster-state=existing";
         } else if (cluster.discovery().isConfigured()) {
             conflict = "discovery";
-        } else if (cluster.initial().members().size() > 1) {
+        } else if (cluster.initial().members().size() > 1 && !cluster.isAuto()) {
             conflict = "several members in --initial-cluster";
         } else {
             return mode.equals("always") ? BackupConfig.Restore.ALWAYS : BackupConfig.Restore.IF_EXISTS;
         }
         throw new ConfigException("--backup-restore is for a sole member and cannot be combined with " + conflict
-                + "; restore a cluster with 'nightjar backup restore'");
+                + "; restore a cluster with 'nightjar backup restore' or --initial-cluster-state=auto");
     }
 }

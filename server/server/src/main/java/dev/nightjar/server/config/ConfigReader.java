@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -155,10 +156,14 @@ final class ConfigReader {
             throw new ConfigException("--max-read-replicas must be from 0 to " + ServerConfig.MAX_READ_REPLICAS
                     + " (set to " + maxReplicas + ")");
         }
-        boolean existing = flags.get(Flags.INITIAL_CLUSTER_STATE).equals(ServerConfig.ClusterState.EXISTING.text());
+        var state = ServerConfig.ClusterState.valueOf(
+                flags.get(Flags.INITIAL_CLUSTER_STATE).toUpperCase(Locale.ROOT));
+        if (state == ServerConfig.ClusterState.AUTO && discovery().isConfigured()) {
+            throw new ConfigException("--initial-cluster-state=auto needs --initial-cluster instead of discovery");
+        }
         return new ServerConfig.Cluster(
                 initialCluster(),
-                existing ? ServerConfig.ClusterState.EXISTING : ServerConfig.ClusterState.NEW,
+                state,
                 discovery(),
                 flags.get(Flags.FORCE_NEW_CLUSTER),
                 flags.get(Flags.READ_REPLICA),

@@ -83,8 +83,11 @@ final class Flags {
             .help("Members to bootstrap the cluster with, as name=url,name=url. Repeat a name to give it several"
                     + " URLs. Defaults to this member alone, at --initial-advertise-peer-urls.");
     static final Flag<String> INITIAL_CLUSTER_STATE = define(
-                    CLUSTERING, "initial-cluster-state", FlagType.choice("new", "existing"), "new")
-            .help("'new' to bootstrap a cluster, 'existing' to join a running one. Ignored once the member has data.");
+                    CLUSTERING, "initial-cluster-state", FlagType.choice("new", "existing", "auto"), "new")
+            .help(
+                    "'new' to bootstrap a cluster, 'existing' to join a running one; both are ignored once the member has data."
+                            + " With 'auto', an empty or removed member joins its running cluster by itself and replaces its old"
+                            + " entry. It bootstraps only if all initial members are reachable and empty.");
     static final Flag<String> INITIAL_CLUSTER_TOKEN = define(
                     CLUSTERING, "initial-cluster-token", STRING, "etcd-cluster")
             .help("Token that distinguishes clusters with the same URLs. Cluster and member IDs depend on it.");
@@ -247,10 +250,10 @@ final class Flags {
                     + " Keep it 10 seconds below the grace period of the pod or service.");
     static final Flag<String> BACKUP_RESTORE = define(
                     BACKUP, "backup-restore", FlagType.choice("never", "if-exists", "always"), "never")
-            .help("Whether a sole member with an empty data directory restores the newest state at startup. If the"
+            .help("Whether a member with an empty data directory restores the newest state at startup. If the"
                     + " archive holds no backup, 'always' fails, and 'if-exists' starts empty provided that the"
-                    + " directory or bucket exists. Both fail if the archive cannot be read. Remove this flag before"
-                    + " adding members.");
+                    + " directory or bucket exists. Both fail if the archive cannot be read. A cluster needs"
+                    + " --initial-cluster-state=auto, and is restored only if all of its members are empty.");
 
     static final Flag<String> CERT_FILE = define(TLS, "cert-file", STRING, "")
             .fileKey("client-transport-security.cert-file")

@@ -56,7 +56,7 @@ public record ServerConfig(
     public record Member(
             String name, Path dataDir, @Nullable Path walDir) {}
 
-    /** Cluster settings. {@code initial}, {@code state} and {@code discovery} apply only to a member without data. */
+    /** Cluster settings. {@code initial}, {@code state} and {@code discovery} select the cluster of an empty member. */
     public record Cluster(
             InitialCluster initial,
             ClusterState state,
@@ -64,7 +64,13 @@ public record ServerConfig(
             boolean forceNew,
             boolean readReplica,
             Reconfig reconfig,
-            Checks checks) {}
+            Checks checks) {
+
+        /** Returns whether this member joins and replaces its old entry by itself. */
+        public boolean isAuto() {
+            return state == ClusterState.AUTO;
+        }
+    }
 
     /** Restrictions on membership changes. */
     public record Reconfig(boolean strictCheck, long maxLearners, long maxReadReplicas) {}
@@ -80,7 +86,9 @@ public record ServerConfig(
     /** Whether a new member bootstraps a cluster or joins a running one. */
     public enum ClusterState {
         NEW,
-        EXISTING;
+        EXISTING,
+        /** Decided from the state of the other members. */
+        AUTO;
 
         /** Returns the flag value. */
         public String text() {

@@ -61,17 +61,25 @@ public final class PeerListener implements AutoCloseable {
                 new PeerMetrics(metrics, local.member(), addresses));
     }
 
-    /** Binds the peer URLs. On failure no socket is left open. */
+    /**
+     * Binds the peer URLs. On failure no socket is left open.
+     *
+     * @param connections null to serve only HTTP
+     */
     public static PeerListener open(
-            ServerConfig config, EventLoops loops, HttpHandler handler, PeerConnections connections, ResourcePool pool)
+            ServerConfig config,
+            EventLoops loops,
+            HttpHandler handler,
+            @Nullable PeerConnections connections,
+            ResourcePool pool)
             throws ConfigException, ListenException {
         List<ServerUrl> urls = config.peer().listenUrls();
         try {
-            WireServer.Builder builder = connections
-                    .register(WireServer.builder(loops))
-                    .pool(pool)
-                    .http(handler)
-                    .reusePort(config.reusePort());
+            WireServer.Builder builder =
+                    WireServer.builder(loops).pool(pool).http(handler).reusePort(config.reusePort());
+            if (connections != null) {
+                var _ = connections.register(builder);
+            }
             ListenUrls.toAddresses(urls).forEach(builder::listen);
             ServerUrl secure = ServerUrl.firstSecure(urls);
             if (secure != null) {

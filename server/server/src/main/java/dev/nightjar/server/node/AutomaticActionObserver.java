@@ -5,6 +5,7 @@
 package dev.nightjar.server.node;
 
 import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.apply.Result;
 import org.jspecify.annotations.Nullable;
 
@@ -17,4 +18,7 @@ public interface AutomaticActionObserver {
 
     /** A defragmentation has ended; {@code failure} is null if it succeeded. */
     default void onDefragmented(@Nullable Exception failure) {}
+
+    /** A member that joins by itself was added or promoted, or its old entry was removed. */
+    default void onMembershipChanged(MemberChange change) {}
 }

@@ -282,7 +282,7 @@ public final class Node implements AutoCloseable {
         lifecycle = new MemberLifecycle(identity, consensus, members, network, proposer, ticker, stopped::complete);
         replicaRole = new ReplicaRole(self, settings.replicas().requested(), members, membership, ticker);
         var statuses = new MemberStatusCollector(self, members::all, queries, this::localStatus, System::nanoTime);
-        cluster = new ClusterAdmin(membership, statuses, network::connectedSinceNanos);
+        cluster = new ClusterAdmin(membership, statuses, network::connectedSinceNanos, automaticActions);
         raft = new RaftStatus(identity, consensus, members, lifecycle, events, watchdog, stateLimit);
     }
 
@@ -448,6 +448,14 @@ public final class Node implements AutoCloseable {
                 () -> events.onError(cause), CORRUPTION_STOP_DELAY_MILLIS, TimeUnit.MILLISECONDS);
     }
 
+    /** Completes once this member has had a leader, and has recorded that. */
+    public CompletableFuture<Void> awaitLeader() {
+        return replicaRole
+                .validate()
+                .thenCompose(_ -> events.firstLeader())
+                .thenCompose(_ -> identityCheck.markJoined());
+    }
+
     /** Replicates this member's name and client URLs once there is a leader; completes when it is ready to serve. */
     public CompletableFuture<Void> publish(List<String> clientUrls) {
         Member attributes = settings.self().toBuilder()
@@ -455,10 +463,7 @@ public final class Node implements AutoCloseable {
                 .clearClientURLs()
                 .addAllClientURLs(clientUrls)
                 .build();
-        return replicaRole
-                .validate()
-                .thenCompose(_ -> events.firstLeader())
-                .thenCompose(_ -> identityCheck.markJoined())
+        return awaitLeader()
                 .thenCompose(_ -> replicaRole.acquire())
                 .thenComposeAsync(_ -> lifecycle.publish(attributes), threads.ticker)
                 .thenRun(replicaRole::log);

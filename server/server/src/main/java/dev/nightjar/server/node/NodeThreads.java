@@ -41,7 +41,7 @@ public final class NodeThreads implements AutoCloseable {
     private final ThreadTracker tracker = new ThreadTracker();
 
     /** Runs blocking tasks, and timeouts that must fire while the ticker is blocked. */
-    final TaskRunner tasks = new TaskRunner(tracker, "nightjar-node");
+    public final TaskRunner tasks = new TaskRunner(tracker, "nightjar-node");
 
     /** Runs the long reads of clients. */
     final ExecutorService readers = new ReaderPool(READER_THREADS, named("nightjar-reader"));

@@ -30,7 +30,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
-/** A minimal HTTP/1.1 client for GET requests, with one connection per request. Thread-safe. */
+/** A minimal HTTP/1.1 client for requests without a body, with one connection per request. Thread-safe. */
 @SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 public final class SimpleHttpClient {
     private final EventLoops loops;
@@ -58,10 +58,16 @@ public final class SimpleHttpClient {
      * @param path starts with a slash
      */
     public CompletableFuture<Response> get(SocketAddress address, @Nullable SslContext tls, String path) {
+        return send(HttpMethod.GET, address, tls, path);
+    }
+
+    /** Like {@link #get}, with any method. */
+    public CompletableFuture<Response> send(
+            HttpMethod method, SocketAddress address, @Nullable SslContext tls, String path) {
         var destination = new Connector.Destination(address, 0, null);
         String host = destination.host();
         int port = destination.port();
-        var request = new DefaultFullHttpRequest(HttpVersion.HTTP_1_1, HttpMethod.GET, path, Unpooled.EMPTY_BUFFER);
+        var request = new DefaultFullHttpRequest(HttpVersion.HTTP_1_1, method, path, Unpooled.EMPTY_BUFFER);
         request.headers()
                 .set(HttpHeaderNames.HOST, (host.indexOf(':') < 0 ? host : "[" + host + "]") + ":" + port)
                 .set(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE);

@@ -102,14 +102,23 @@ public final class Cluster implements AutoCloseable {
         return new Cluster(newServer, directory, List.of(flags), true, false).startNew(members);
     }
 
+    /** Creates the members of a cluster with {@code --initial-cluster-state=auto}, but starts none. */
+    public static Cluster prepareAuto(Path directory, int members, String... flags) {
+        return new Cluster(NightjarProcess::new, directory, List.of(flags), false, false).prepare(members, "auto");
+    }
+
     private Cluster startNew(int members) {
+        prepare(members, "new").startAll();
+        return this;
+    }
+
+    private Cluster prepare(int members, String state) {
         List<PeerUrls> peerUrls =
                 IntStream.range(0, members).mapToObj(this::allocatePeerUrls).toList();
         String initialCluster = IntStream.range(0, members)
                 .mapToObj(i -> "m" + i + "=" + peerUrls.get(i).advertisedUrl)
                 .collect(Collectors.joining(","));
-        peerUrls.forEach(urls -> addMember(urls, initialCluster, "new"));
-        startAll();
+        peerUrls.forEach(urls -> addMember(urls, initialCluster, state));
         return this;
     }
 

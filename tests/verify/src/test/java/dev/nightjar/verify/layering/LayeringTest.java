@@ -215,7 +215,8 @@ class LayeringTest {
         "server, server.peer, server.config server.logging",
         "server, server.node, server.budget server.logging server.peer",
         "server, server.integrity, server.node server.peer",
-        "server, server.bootstrap, server.config server.dns server.http server.node server.security",
+        "server, server.bootstrap, server.config server.dns server.http server.node server.security"
+                + " server.budget server.listener server.metrics",
         "server, server.audit, server.logging server.node",
         "server, server.rpc, server.audit server.budget server.node server.config server.security",
         "server, server.trace, server.config server.dns server.rpc",

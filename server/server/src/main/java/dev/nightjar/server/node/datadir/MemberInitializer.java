@@ -32,6 +32,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.security.SecureRandom;
 import java.util.Comparator;
 import java.util.List;
@@ -262,6 +263,65 @@ public final class MemberInitializer {
         }
     }
 
+    /**
+     * Verifies that a member is empty and can write its files, before it says so to its peers. Discards the files of an
+     * interrupted {@link #bootstrap}.
+     *
+     * @param logDirectory {@code --wal-dir}, or null for the default
+     */
+    public static void prepareEmpty(Path dataDir, @Nullable Path logDirectory) throws UnusableFilesException {
+        Path root = dataDir.resolve(DataDirectory.MEMBER);
+        Path marker = root.resolve(DataDirectory.BOOTSTRAP_MARKER);
+        try {
+            DataDirectory.create(dataDir);
+            try (LockFile _ = DataDirectory.lock(root)) {
+                if (Files.exists(marker) && !Identity.existsIn(dataDir)) {
+                    deleteInitialState(root, DataDirectory.findWal(root, logDirectory));
+                    Files.delete(marker);
+                }
+                DataDirectory.requireNoData(dataDir, logDirectory);
+                FileOwnership.requireUnused(root, logDirectory);
+            }
+        } catch (IOException e) {
+            throw UnusableFilesException.of(dataDir, e);
+        }
+    }
+
+    /**
+     * Empties a removed member by renaming its directory, in place of that of an earlier removal. Returns the new path.
+     *
+     * @param logDirectory {@code --wal-dir}, or null for the default
+     * @throws UnusableFilesException if the member has files outside that directory, or is running
+     */
+    public static Path moveAside(Path dataDir, @Nullable Path logDirectory) throws UnusableFilesException {
+        Path root = dataDir.resolve(DataDirectory.MEMBER);
+        Path target = dataDir.resolve(DataDirectory.MEMBER + ".removed");
+        try {
+            for (Path directory : DataDirectory.directories(root, root.resolve(DataDirectory.WAL))
+                    .values()) {
+                if (logDirectory != null || isLinkOrMount(directory)) {
+                    throw new UnusableFilesException(
+                            "this member is no longer part of its cluster, and its files cannot be"
+                                    + " moved aside because of --wal-dir, a link or a mount point. Empty its directories to let it join again");
+                }
+            }
+            try (LockFile _ = DataDirectory.lock(root)) {
+                deleteTree(target);
+                Files.move(root, target, StandardCopyOption.ATOMIC_MOVE);
+                FileSystem.real().syncDirectory(dataDir);
+            }
+            return target;
+        } catch (IOException e) {
+            throw UnusableFilesException.of(dataDir, e);
+        }
+    }
+
+    private static boolean isLinkOrMount(Path directory) throws IOException {
+        return Files.isSymbolicLink(directory)
+                || (Files.exists(directory)
+                        && !Files.getFileStore(directory).equals(Files.getFileStore(directory.resolveSibling(""))));
+    }
+
     private static ConsensusConfig soleVoter(DataDirectory directory) {
         MemberId self = directory.identity().memberId();
         return ConsensusConfig.of(self, List.of(self), directory.wal(), directory.snapshots(), System::nanoTime);
@@ -306,13 +366,17 @@ public final class MemberInitializer {
     /** Deletes what an unfinished initialization has written. Can be repeated after a crash. */
     void deleteInitialState() throws IOException {
         guard.requireInPlace();
+        deleteInitialState(root, wal());
+    }
+
+    private static void deleteInitialState(Path root, Path wal) throws IOException {
         Files.deleteIfExists(root.resolve(DataDirectory.FORMAT_FILE));
         Files.deleteIfExists(root.resolve(PeerIdentities.NAME));
         Files.deleteIfExists(root.resolve(DataDirectory.RESTORE_MARKER));
         OwnerFile owner = OwnerFile.read(root);
-        OwnerFile logOwner = OwnerFile.read(wal());
+        OwnerFile logOwner = OwnerFile.read(wal);
         if (owner != null && logOwner != null && logOwner.isSameOwner(owner)) {
-            deleteOwnFiles(DirectoryKind.LOG, wal());
+            deleteOwnFiles(DirectoryKind.LOG, wal);
         }
         deleteOwnFiles(DirectoryKind.STORE, root.resolve(DataDirectory.STORE));
         deleteOwnFiles(DirectoryKind.SNAPSHOTS, root.resolve(DataDirectory.SNAP));

@@ -14,7 +14,8 @@ public final class MemberLostException extends Exception {
 
     private static final String REMEDY = ". A member that lost data must not vote under its old ID. Remove it"
             + " from the cluster (member remove), empty its data directory and --wal-dir, add it again (member add)"
-            + " and start it with --initial-cluster-state=existing. If the cluster has no quorum without it, restore a"
+            + " and start it with --initial-cluster-state=existing. With --initial-cluster-state=auto, it is"
+            + " enough to empty the directories. If the cluster has no quorum without it, restore a"
             + " snapshot or start an intact member with --force-new-cluster";
 
     public MemberLostException(String reason, @Nullable Throwable cause) {
