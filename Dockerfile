@@ -1,5 +1,14 @@
 # Builds a container image from the sources: docker build --tag nightjar:local .
 # See docs/operating/deployment.md.
+FROM eclipse-temurin:25-jdk-noble AS etcd-tools
+# hadolint ignore=DL3008
+RUN apt-get update \
+    && apt-get install --yes --no-install-recommends curl \
+    && rm -rf /var/lib/apt/lists/*
+# The image has the version of etcdctl and etcdutl that the tests use.
+COPY packaging/etcd-tools tests/verify/clients/peers/go.mod tests/verify/clients/peers/go.sum /src/
+RUN --mount=type=cache,target=/root/go --mount=type=cache,target=/root/.cache/go-build /src/etcd-tools /src /opt/etcd
+
 FROM eclipse-temurin:25-jdk-noble AS build
 WORKDIR /src
 COPY . .
@@ -9,24 +18,29 @@ RUN --mount=type=cache,target=/root/.m2 packaging/build --skip-check \
     && tar -xzf target/dist/nightjar-*.tar.gz --strip-components=1 -C /opt/nightjar
 
 FROM debian:13-slim
-# curl runs the health check; nightjarctl would start a second JVM within the container's memory limit.
+# curl and etcdctl are for probes; nightjarctl would start a second JVM within the container's memory limit.
+# etcd's image has the CA certificates, the user nonroot and /var/etcd. The files in packaging/deploy/ use the user 2379.
 # hadolint ignore=DL3008
 RUN apt-get update \
-    && apt-get install --yes --no-install-recommends curl \
+    && apt-get install --yes --no-install-recommends ca-certificates curl \
     && rm -rf /var/lib/apt/lists/* \
+    && groupadd --gid 65532 nonroot \
+    && useradd --uid 65532 --gid 65532 --key UID_MAX=65532 --no-log-init --create-home nonroot \
     && groupadd --gid 2379 nightjar \
     && useradd --uid 2379 --gid 2379 --home-dir /var/lib/nightjar --no-create-home nightjar \
     && install --directory --owner=2379 --group=2379 --mode=0700 /var/lib/nightjar \
+    && install --directory --group=2379 --mode=0775 /var/etcd /var/lib/etcd \
     && ln -s /opt/nightjar/bin/nightjar /opt/nightjar/bin/nightjarctl /opt/nightjar/bin/etcd /usr/local/bin/
+COPY --from=etcd-tools /opt/etcd/bin /usr/local/bin
+COPY --from=etcd-tools /opt/etcd/legal /usr/share/doc/etcd
 COPY --from=build /opt/nightjar /opt/nightjar
 
-# As in etcd's image, there is no USER, so that volumes and certificates that belong to root stay readable.
-# The files in packaging/deploy/ run the server as 2379.
-WORKDIR /var/lib/nightjar
-VOLUME /var/lib/nightjar
+# Makes the server look for the data of the image that this one replaces; see ImageSwap.java.
+ENV NIGHTJAR_SWAP_CHECK=true
+
+# The rest is as in etcd's image, including what is absent. A USER could not read root's volumes, an ENTRYPOINT would change
+# commands, a VOLUME would hide the data of a mount above it, and a HEALTHCHECK would fail with TLS or another port.
+ENV SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt
+WORKDIR /var/lib/etcd
 EXPOSE 2379 2380
-# Override this if the client port uses TLS or another address.
-HEALTHCHECK --interval=10s --timeout=10s --start-period=10m --retries=8 \
-    CMD ["curl", "--fail", "--silent", "--noproxy", "*", "http://127.0.0.1:2379/livez"]
-# As in etcd's image, there is no ENTRYPOINT, so that commands such as `etcd --name=one` work unchanged.
-CMD ["nightjar"]
+CMD ["/usr/local/bin/etcd"]

@@ -20,8 +20,8 @@ import java.util.TreeMap;
 final class EnvironmentVariables {
     private static final List<String> PREFIXES = List.of("ETCD_", "NIGHTJAR_");
 
-    /** Read by the start scripts, so they are not reported as unrecognized. */
-    private static final Set<String> SCRIPT_VARIABLES = Set.of("NIGHTJAR_JAVA_OPTS", "NIGHTJAR_JDK_MIRROR");
+    /** Used by the start scripts and the image, so they are not reported as unrecognized. */
+    private static final Set<String> SCRIPT_VARIABLES = Set.of("NIGHTJAR_JAVA_OPTS", "NIGHTJAR_JDK_MIRROR", "NIGHTJAR_SWAP_CHECK");
 
     private static final String CONFLICT_MESSAGE =
             "conflicting environment variable is shadowed by corresponding command-line"
