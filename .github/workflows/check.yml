@@ -61,7 +61,7 @@ jobs:
           persist-credentials: false
 
       - id: list
-        run: echo "names=$(awk '/^[a-z]/ { print $1 }' build-support/suites | jq -cnR '[inputs]')" >>"$GITHUB_OUTPUT"
+        run: echo "names=$(awk '/^[a-z]/ && $2 !~ /kubernetes/ { print $1 }' build-support/suites | jq -cnR '[inputs]')" >>"$GITHUB_OUTPUT"
 
   suite:
     needs: list-suites

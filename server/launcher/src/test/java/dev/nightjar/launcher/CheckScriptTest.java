@@ -47,6 +47,7 @@ class CheckScriptTest {
                              ^server/wire/
                 two    sh    libraries/
                 three  sh    tools/
+                named  container-engine,kubernetes  Dockerfile
                 """);
     }
 
@@ -160,7 +161,17 @@ class CheckScriptTest {
     @Test
     void unknown_suite_is_refused_before_any_runs() throws Exception {
         assertThat(run(2, "./check", "--suite", "one", "four"))
-                .isEqualTo("There is no suite four. The suites are: one two three\n");
+                .isEqualTo("There is no suite four. The suites are: one two three named\n");
+    }
+
+    @Test
+    void suite_that_needs_a_cluster_runs_only_when_named_and_says_what_is_missing() throws Exception {
+        commit();
+        Files.writeString(home.resolve("Dockerfile"), "");
+
+        assertThat(run(0, "./check", "--changed", "HEAD")).contains("./check --suite named");
+        assertThat(run(1, "env", "CONTAINER_ENGINE=false", "KUBECONFIG=", "./check", "--suite", "named"))
+                .contains("CONTAINER_ENGINE", "set KUBECONFIG");
     }
 
     @Test
@@ -169,7 +180,7 @@ class CheckScriptTest {
         Files.writeString(Files.createDirectories(home.resolve("server/wire")).resolve("Moved.java"), "class Moved {}");
         commit();
         Files.writeString(Files.createDirectories(home.resolve("docs")).resolve("README.md"), "");
-        assertThat(run(0, "./check", "--changed", "HEAD")).isEqualTo("The changes affect no suite.\n");
+        assertThat(run(0, "./check", "--changed", "HEAD")).isEqualTo("The changes select no suite.\n");
 
         Files.move(home.resolve("server/wire/Moved.java"), home.resolve("Moved.java"));
         commit();
