@@ -141,6 +141,7 @@ final class ServerStartup {
             throws StartupException, BootstrapException, ConfigException, ListenException, UnusableFilesException {
         // Validate, and initialize the data directory of a new member.
         ListenUrls.check(config);
+        var rootPassword = new RootPassword(config.client().auth());
         TokenProvider tokens = TokenProvider.create(
                 config.client().auth(), SecureRandom::new, System::nanoTime, InstantSource.system());
         ClientListener.preloadTls(config, Lifecycle.PRELOADER);
@@ -177,6 +178,7 @@ final class ServerStartup {
         rollback.push(metricsListener::stopListening);
         awaitCluster(node, enterCluster(node, loops));
         addresses.enableConnections(node.identityCheck);
+        enableAuth(node, rootPassword);
 
         // Serve clients.
         Tracing tracing = startTracing();
@@ -506,6 +508,11 @@ final class ServerStartup {
                     || reason instanceof BootstrapException;
             throw new StartupException(membershipError ? message : "Raft failed during startup: " + message);
         }
+    }
+
+    private static void enableAuth(Node node, RootPassword rootPassword) throws StartupException {
+        rootPassword.enableAuth(
+                new RootPassword.Member(node.registries.auth()::view, node.writes, node.threads, node.stopped()));
     }
 
     /** Returns null if tracing is disabled, in which case OpenTelemetry is never loaded. */

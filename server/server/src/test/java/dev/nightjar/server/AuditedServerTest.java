@@ -196,6 +196,19 @@ final class AuditedServerTest {
     }
 
     @Test
+    void root_password_file_is_recorded_without_the_password() throws Exception {
+        Path password = Files.writeString(directory.resolve("password"), SECRET);
+        NightjarServer.start(config(Map.of("root-password-file", password.toString())))
+                .close();
+        assertThat(lines())
+                .containsExactly(
+                        "UserAdd internal {user:root} ok",
+                        "RoleAdd internal {role:root} ok",
+                        "UserGrantRole internal {role:root,user:root} ok",
+                        "AuthEnable internal ok");
+    }
+
+    @Test
     void changes_logins_and_denials_are_recorded_once() throws Exception {
         try (NightjarServer server = NightjarServer.start(config(Map.of()))) {
             Channel anonymous = connect(server);

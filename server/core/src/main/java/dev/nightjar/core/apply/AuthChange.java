@@ -72,7 +72,8 @@ public enum AuthChange {
         return body;
     }
 
-    static AuthChange of(byte[] body) {
+    /** Returns the kind of a command body. */
+    public static AuthChange of(byte[] body) {
         if (body.length == 0 || body[0] < 1 || body[0] > VALUES.length) {
             throw new IllegalStateException("unknown auth command in the log");
         }
@@ -80,7 +81,7 @@ public enum AuthChange {
     }
 
     /** Decodes the request in a command body. */
-    Message parse(byte[] body) throws InvalidProtocolBufferException {
+    public Message parse(byte[] body) throws InvalidProtocolBufferException {
         return ProtoParser.parse(
                 Objects.requireNonNull(parser, "a login carries no request"),
                 ByteBuffer.wrap(body, 1, body.length - 1));

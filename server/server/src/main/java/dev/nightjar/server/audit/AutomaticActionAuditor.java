@@ -9,6 +9,7 @@ import dev.nightjar.api.etcdserverpb.AlarmRequest;
 import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
+import dev.nightjar.core.apply.AuthChange;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.MemberChange;
 import dev.nightjar.core.apply.Result;
@@ -18,7 +19,7 @@ import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Records the compactions, alarms, defragmentations and membership changes that this member starts by itself. Thread-safe. */
+/** Records the changes that this member makes without a client's request. Thread-safe. */
 public final class AutomaticActionAuditor implements AutomaticActionObserver {
     private final AuditLog log;
 
@@ -36,6 +37,7 @@ public final class AutomaticActionAuditor implements AutomaticActionObserver {
                 case COMPACTION ->
                     add("Compact", AuditPolicy.target(ProtoParser.parse(CompactionRequest.parser(), body)), status);
                 case ALARM -> add("Alarm", AuditPolicy.target(ProtoParser.parse(AlarmRequest.parser(), body)), status);
+                case AUTH -> addAuthChange(body, status);
                 default -> {}
             }
         } catch (InvalidProtocolBufferException e) {
@@ -58,6 +60,15 @@ public final class AutomaticActionAuditor implements AutomaticActionObserver {
             case REMOVE -> add("MemberRemove", Map.of("member", id), Status.OK);
             case PROMOTE -> add("MemberPromote", Map.of("member", id), Status.OK);
             case UPDATE, KEEP_ONLY, CONVERT_TO_REPLICA -> {}
+        }
+    }
+
+    /** Omits rejected changes: members that start together race, and the losers would look like intruders. */
+    private void addAuthChange(byte[] body, Status status) throws InvalidProtocolBufferException {
+        if (status.isOk() || AuditPolicy.outcome(status) == AuditEvent.Outcome.UNKNOWN) {
+            AuthChange change = AuthChange.of(body);
+            String method = change.label().replaceFirst("^Auth(?=User|Role)", "");
+            add(method, AuditPolicy.target(change.parse(body)), status);
         }
     }
 

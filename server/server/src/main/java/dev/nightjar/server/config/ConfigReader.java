@@ -255,10 +255,12 @@ final class ConfigReader {
     private ServerConfig.Auth auth() {
         long ttlSeconds = flags.get(Flags.AUTH_TOKEN_TTL);
         long cost = flags.get(Flags.BCRYPT_COST);
+        String passwordFile = flags.get(Flags.ROOT_PASSWORD_FILE);
         return new ServerConfig.Auth(
                 flags.get(Flags.AUTH_TOKEN),
                 Duration.ofNanos(TimeUnit.SECONDS.toNanos(ttlSeconds == 0 ? DEFAULT_TOKEN_TTL_SECONDS : ttlSeconds)),
-                cost < MIN_BCRYPT_COST || cost > MAX_BCRYPT_COST ? DEFAULT_BCRYPT_COST : (int) cost);
+                cost < MIN_BCRYPT_COST || cost > MAX_BCRYPT_COST ? DEFAULT_BCRYPT_COST : (int) cost,
+                passwordFile.isEmpty() ? null : Path.of(passwordFile));
     }
 
     private ServerConfig.Http http(LogLevel logLevel) {

@@ -400,6 +400,10 @@ final class Flags {
     static final Flag<Long> BCRYPT_COST = define(AUTH, "bcrypt-cost", INT64, "10")
             .help("Bcrypt cost for password hashes, from 4 to 31; other values mean 10. Each increment doubles"
                     + " the time to authenticate.");
+    static final Flag<String> ROOT_PASSWORD_FILE = define(AUTH, "root-password-file", STRING, "")
+            .help("File with a password for the user root. If authentication is disabled at startup, the member"
+                    + " sets this password and enables authentication before it serves clients. Otherwise nothing"
+                    + " changes. Not an etcd flag.");
 
     static final Flag<String> LOGGER =
             define(LOGGING, "logger", STRING, "zap").help("Only 'zap' is accepted, as in etcd.");

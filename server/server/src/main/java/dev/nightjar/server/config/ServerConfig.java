@@ -131,7 +131,11 @@ public record ServerConfig(
             boolean debugEndpoints) {}
 
     /** @param token the unparsed value of {@code --auth-token} */
-    public record Auth(String token, Duration simpleTokenTtl, int bcryptCost) {}
+    public record Auth(
+            String token,
+            Duration simpleTokenTtl,
+            int bcryptCost,
+            @Nullable Path rootPasswordFile) {}
 
     /** Client connection settings. Server pings are disabled if the keepalive interval or timeout is zero. */
     public record Grpc(

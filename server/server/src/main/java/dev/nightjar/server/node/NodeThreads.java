@@ -69,7 +69,7 @@ public final class NodeThreads implements AutoCloseable {
     public final ScheduledExecutorService maintenance = scheduled("nightjar-maintenance");
 
     /** Runs short periodic tasks. A hung disk can block this thread on one of JRaft's locks. */
-    final ScheduledExecutorService ticker = scheduled("nightjar-ticker");
+    public final ScheduledExecutorService ticker = scheduled("nightjar-ticker");
 
     /** Runs only the {@link Watchdog}, which must continue while the ticker is blocked. */
     final ScheduledExecutorService watchdog = scheduled("nightjar-watchdog");

@@ -138,6 +138,7 @@ class EtcdFlagsTest {
             "scrub-interval",
             "max-throttle-delay",
             "audit-log",
+            "root-password-file",
             "backup-url",
             "backup-interval",
             "backup-base-interval",

@@ -37,7 +37,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class PasswordHasher {
     /** The maximum password length; bcrypt ignores further bytes. */
-    static final int MAX_PASSWORD_BYTES = 72;
+    public static final int MAX_PASSWORD_BYTES = 72;
 
     private static final int MAX_LOGGED_NAME_LENGTH = 256;
 
@@ -96,15 +96,16 @@ public final class PasswordHasher {
         }
     }
 
+    /** Hashes on the calling thread, and returns the value for {@code hashed_password}. */
+    public String hash(String password) {
+        return Base64.getEncoder().encodeToString(Bcrypt.hash(cost, random.get(), password.getBytes(UTF_8)));
+    }
+
     private void hash(Executor workers, String password, Consumer<String> onSuccess, Consumer<ApiError> onError) {
-        byte[] bytes = password.getBytes(UTF_8);
-        if (bytes.length > MAX_PASSWORD_BYTES) {
+        if (password.getBytes(UTF_8).length > MAX_PASSWORD_BYTES) {
             onError.accept(ApiError.PASSWORD_TOO_LONG);
         } else {
-            submit(
-                    workers,
-                    () -> onSuccess.accept(Base64.getEncoder().encodeToString(Bcrypt.hash(cost, random.get(), bytes))),
-                    onError);
+            submit(workers, () -> onSuccess.accept(hash(password)), onError);
         }
     }
 

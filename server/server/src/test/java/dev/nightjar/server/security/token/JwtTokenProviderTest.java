@@ -41,7 +41,10 @@ class JwtTokenProviderTest {
 
     private TokenProvider open(String flag) throws ConfigException {
         return TokenProvider.create(
-                new ServerConfig.Auth(flag, Duration.ofMinutes(5), 10), SecureRandom::new, clock::nanoTime, clock);
+                new ServerConfig.Auth(flag, Duration.ofMinutes(5), 10, null),
+                SecureRandom::new,
+                clock::nanoTime,
+                clock);
     }
 
     private TokenProvider signing(JwtAlgorithm algorithm) throws IOException, ConfigException {

@@ -26,7 +26,10 @@ class TokenProviderTest {
 
     private TokenProvider open(String flag) throws ConfigException {
         return TokenProvider.create(
-                new ServerConfig.Auth(flag, Duration.ofSeconds(2), 10), SecureRandom::new, clock::nanoTime, clock);
+                new ServerConfig.Auth(flag, Duration.ofSeconds(2), 10, null),
+                SecureRandom::new,
+                clock::nanoTime,
+                clock);
     }
 
     @Test
