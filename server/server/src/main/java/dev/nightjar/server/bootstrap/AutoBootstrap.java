@@ -50,7 +50,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>An empty member probes its peers until they have a quorum, and then asks the leader's {@link JoinHandler} for a new
  * ID. If all initial members are empty, the first by name bootstraps a cluster of its own, which the others join. No other
- * member ever does, so two clusters cannot form, and a backup is restored only once. {@link AutoPromotion} continues once
+ * member ever does, so the members need not agree on anything, and a backup is restored only once. {@link AutoPromotion} continues once
  * the node runs.
  *
  * <p>No progress is stored. A member that is killed before it has written its new ID is still empty, and replaces that
@@ -88,7 +88,7 @@ public final class AutoBootstrap implements AutoCloseable {
         try {
             if (Identity.existsIn(dataDir)) {
                 Identity identity = Identity.read(dataDir);
-                if (config.cluster().forceNew() || !client.isExcluded(identity)) {
+                if (config.cluster().forceNew() || !mustJoinAgain(identity)) {
                     return Bootstrapper.resolve(config);
                 }
                 Path moved =
@@ -116,7 +116,32 @@ public final class AutoBootstrap implements AutoCloseable {
         }
     }
 
+    /** A voter gives up its data only to the cluster that has removed it. One that was bootstrapped again may lack that data. */
+    private boolean mustJoinAgain(Identity identity) throws BootstrapException, InterruptedException {
+        Quorum quorum = client.findQuorumWithout(identity.memberId());
+        if (quorum == null) {
+            return false;
+        }
+        if (config.cluster().readReplica()) {
+            return true;
+        }
+        boolean sameId = quorum.cluster().id() == identity.clusterId();
+        if (sameId && !quorum.hasRemovedSender()) {
+            throw new BootstrapException(
+                    "the cluster was bootstrapped or restored without member " + identity.memberId()
+                            + ", whose data directory may hold the only copy of the earlier data. If that is not needed, empty the directory to let it join");
+        }
+        return sameId;
+    }
+
     private void validate() throws BootstrapException, ConfigException {
+        if (!initial.peerUrlsExcept(name).isEmpty()
+                && JoinHandler.requiresClientCredentials(config)
+                && !JoinHandler.requiresCertificate(config.peer().tls())) {
+            throw new BootstrapException(
+                    "with client certificates or --root-password-file, --initial-cluster-state=auto"
+                            + " needs peer certificates (--peer-trusted-ca-file)");
+        }
         if (config.cluster().forceNew()) {
             throw new BootstrapException(
                     "--force-new-cluster needs a member with data; remove the flag to let this one join");
@@ -142,7 +167,8 @@ public final class AutoBootstrap implements AutoCloseable {
                 config, loops, pool, AccessController.sameOriginOnly(config, monitoring))::stopListening);
     }
 
-    private @Nullable Bootstrap tryBootstrap(Map<ServerUrl, PeerState> states) {
+    private @Nullable Bootstrap tryBootstrap(Map<ServerUrl, PeerState> states)
+            throws BootstrapException, InterruptedException {
         List<String> obstacles = new ArrayList<>();
         initial.members().forEach((peer, urls) -> {
             String obstacle = peer.equals(name) ? null : findObstacle(peer, urls, states);
@@ -160,11 +186,25 @@ public final class AutoBootstrap implements AutoCloseable {
             waitFor("all initial members are empty, and " + first + " has yet to bootstrap the cluster as a voter");
             return null;
         }
+        if (client.probe(ownUrls()).values().stream().anyMatch(this::isOtherProcess)) {
+            waitFor("another process has this member's peer URL");
+            return null;
+        }
         health.reason = "bootstrapping the cluster";
         LOG.atInfo()
                 .addKeyValue("initial-cluster", initial.text())
                 .log("all initial members are empty; bootstrapping the cluster");
         return Bootstrap.forNewCluster(initial.filter((member, _) -> member.equals(name)), name);
+    }
+
+    private List<ServerUrl> ownUrls() {
+        return initial.members().getOrDefault(name, config.peer().advertiseUrls());
+    }
+
+    /** No response is acceptable, because a member behind NAT may be unable to reach itself. */
+    private boolean isOtherProcess(PeerState state) {
+        return state instanceof Quorum
+                || (state instanceof Empty empty && !empty.nonce().equals(nonce));
     }
 
     /** Returns why a peer rules out a new cluster, or null if it does not. */
@@ -184,10 +224,9 @@ public final class AutoBootstrap implements AutoCloseable {
 
     private @Nullable Bootstrap tryJoin(Quorum quorum) throws BootstrapException, InterruptedException {
         MembersClient.Cluster cluster = quorum.cluster();
-        List<ServerUrl> urls =
-                initial.members().getOrDefault(name, config.peer().advertiseUrls());
+
         var request = new JoinProtocol.Request(
-                name, urls, config.cluster().readReplica(), initial.token(), cluster.id(), nonce);
+                name, ownUrls(), config.cluster().readReplica(), initial.token(), cluster.id(), nonce);
         MemberId self;
         try {
             self = client.join(quorum, request);

@@ -61,12 +61,14 @@ public final class AutoPromotion {
      * @param publish replicates this member's name and client URLs
      */
     public CompletableFuture<Void> run(Supplier<CompletableFuture<Void>> publish) {
+        int minVoters = config.forceNew() ? 1 : MIN_VOTERS;
         if (isFirstMember(raft.identity().memberId().value())) {
-            return awaitVoters().thenCompose(_ -> publish.get());
+            return awaitVoters(Math.min(minVoters, config.initial().members().size()))
+                    .thenCompose(_ -> publish.get());
         }
         return publish.get()
                 .thenCompose(_ -> retry("this learner waits for its promotion", this::promote))
-                .thenCompose(_ -> awaitVoters());
+                .thenCompose(_ -> awaitVoters(minVoters));
     }
 
     private boolean isFirstMember(long id) {
@@ -77,10 +79,7 @@ public final class AutoPromotion {
      * Keeps a new cluster from acknowledging writes that a single lost volume would take with it. A cluster is new until
      * its first member has published its client URLs.
      */
-    private CompletableFuture<Void> awaitVoters() {
-        int required = config.forceNew()
-                ? 1
-                : Math.min(MIN_VOTERS, config.initial().members().size());
+    private CompletableFuture<Void> awaitVoters(int required) {
         return retry("the new cluster waits for its members", () -> {
             List<Member> voters = registry.all().stream()
                     .filter(member -> !member.getIsLearner())
@@ -117,16 +116,17 @@ public final class AutoPromotion {
     }
 
     /**
-     * Stops this learner or read replica if its cluster is rebuilt without it, so that its next start joins again. The new
+     * Stops a read replica if its cluster is rebuilt without it, so that its next start joins again. The new
      * voters have other IDs, so it would never hear from them.
      */
     public void stopWhenExcluded(JoinClient client, Consumer<Throwable> stop) {
         tasks.executeAfter(EXCLUSION_CHECK_MILLIS, () -> {
-            if (tasks.isClosed() || !raft.isLearner()) {
+            if (tasks.isClosed() || !config.readReplica()) {
                 return;
             }
             try {
-                if (!raft.hasLeader() && client.isExcluded(raft.identity())) {
+                if (!raft.hasLeader()
+                        && client.findQuorumWithout(raft.identity().memberId()) != null) {
                     stop.accept(new BootstrapException(
                             "the cluster continues without this member; restart it to join again"));
                     return;

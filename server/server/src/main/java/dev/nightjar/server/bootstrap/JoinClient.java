@@ -10,7 +10,6 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
-import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.security.tls.TlsEndpoint;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.client.SimpleHttpClient;
@@ -50,7 +49,8 @@ public final class JoinClient {
 
     record Empty(String fingerprint, String nonce) implements PeerState {}
 
-    record Quorum(MembersClient.Cluster cluster, List<ServerUrl> leaderUrls) implements PeerState {}
+    record Quorum(MembersClient.Cluster cluster, List<ServerUrl> leaderUrls, boolean hasRemovedSender)
+            implements PeerState {}
 
     /** @param reason continues a sentence that starts with the member's name */
     record Unavailable(String reason) implements PeerState {}
@@ -62,17 +62,26 @@ public final class JoinClient {
 
     /** Probes the other members of {@code --initial-cluster}. */
     Map<ServerUrl, PeerState> probePeers() throws BootstrapException, InterruptedException {
-        return probe(config.cluster().initial().peerUrlsExcept(config.member().name()));
+        return probe(peerUrls());
+    }
+
+    private List<ServerUrl> peerUrls() {
+        return config.cluster().initial().peerUrlsExcept(config.member().name());
     }
 
     /** Probes all URLs at once, until one reports a quorum. Those that have not responded are left out. */
     Map<ServerUrl, PeerState> probe(List<ServerUrl> urls) throws BootstrapException, InterruptedException {
+        return probe(urls, "");
+    }
+
+    private Map<ServerUrl, PeerState> probe(List<ServerUrl> urls, String sender)
+            throws BootstrapException, InterruptedException {
         Map<ServerUrl, PeerState> states = new ConcurrentHashMap<>();
         List<CompletableFuture<Response>> requests = new ArrayList<>();
         Semaphore responses = new Semaphore(0);
         try {
             for (ServerUrl url : urls) {
-                CompletableFuture<Response> request = send(HttpMethod.GET, url, JoinProtocol.PROBE);
+                CompletableFuture<Response> request = send(HttpMethod.GET, url, JoinProtocol.PROBE + sender);
                 requests.add(request);
                 var _ = request.whenComplete((response, failure) -> {
                     PeerState state = failure == null
@@ -107,7 +116,10 @@ public final class JoinClient {
             }
             for (Member member : cluster.members()) {
                 if (Long.toHexString(member.getID()).equals(response.headers().get(JoinProtocol.LEADER))) {
-                    return new Quorum(cluster, ServerUrl.parseAll(member.getPeerURLsList()));
+                    return new Quorum(
+                            cluster,
+                            ServerUrl.parseAll(member.getPeerURLsList()),
+                            Boolean.parseBoolean(response.headers().get(JoinProtocol.REMOVED)));
                 }
             }
             return new Unavailable("has data but no quorum");
@@ -126,15 +138,11 @@ public final class JoinClient {
                 .orElse(null);
     }
 
-    /**
-     * Returns whether a quorum confirms that its cluster continues without this member. Only a read replica follows its
-     * peers into a cluster with another ID.
-     */
-    boolean isExcluded(Identity self) throws BootstrapException, InterruptedException {
-        Quorum quorum = findQuorum(probePeers());
-        return quorum != null
-                && !quorum.cluster.contains(self.memberId())
-                && (quorum.cluster.id() == self.clusterId() || config.cluster().readReplica());
+    /** Returns a quorum of the peers that does not have this member, or null if they report none. */
+    @Nullable
+    Quorum findQuorumWithout(MemberId self) throws BootstrapException, InterruptedException {
+        Quorum quorum = findQuorum(probe(peerUrls(), self.toString()));
+        return quorum == null || quorum.cluster.contains(self) ? null : quorum;
     }
 
     /**

@@ -73,7 +73,7 @@ public final class JoinHandler {
         return exchange -> {
             if (exchange.method().equals("POST") && exchange.path().equals(JoinProtocol.JOIN)) {
                 serveJoin(exchange);
-            } else if (exchange.target().equals(JoinProtocol.PROBE) && raft.hasLeader() && probes.tryAcquire()) {
+            } else if (exchange.target().startsWith(JoinProtocol.PROBE) && raft.hasLeader() && probes.tryAcquire()) {
                 serveProbe(exchange, next);
             } else {
                 next.handle(exchange);
@@ -87,6 +87,11 @@ public final class JoinHandler {
             MemberId leader = raft.status().leader();
             if (error == null && leader != null) {
                 exchange.setResponseHeader(JoinProtocol.LEADER, leader.toString());
+                String sender = exchange.target().substring(JoinProtocol.PROBE.length());
+                boolean removed = registries.members().removed().keySet().stream()
+                        .map(Long::toHexString)
+                        .anyMatch(sender::equals);
+                exchange.setResponseHeader(JoinProtocol.REMOVED, Boolean.toString(removed));
             }
             members.handle(exchange);
         });
@@ -127,7 +132,7 @@ public final class JoinHandler {
     private void authorize(boolean certified) throws BootstrapException {
         boolean open = config.cluster().isAuto()
                 && !requiresCertificate(config.peer().tls())
-                && !requiresCertificate(config.client().tls())
+                && !requiresClientCredentials(config)
                 && !registries.auth().view().enabled();
         require(
                 certified || open,
@@ -135,7 +140,12 @@ public final class JoinHandler {
                         + " --initial-cluster-state=auto and use neither authentication nor client certificates");
     }
 
-    private static boolean requiresCertificate(TlsConfig tls) {
+    static boolean requiresClientCredentials(ServerConfig config) {
+        return requiresCertificate(config.client().tls())
+                || config.client().auth().rootPasswordFile() != null;
+    }
+
+    static boolean requiresCertificate(TlsConfig tls) {
         return tls.verification().isCertificateRequired();
     }
 
@@ -151,18 +161,22 @@ public final class JoinHandler {
         require(current.join() && raft.status().isLeader(), ApiError.NOT_LEADER.text());
         authorize(certified);
 
-        Member old = findOldEntry(request);
-        requireSenderAtItsUrl(request);
+        Map<ServerUrl, JoinClient.PeerState> states = client.probe(request.urls());
+        Member old = findOldEntry(request); // after the probe, during which the old member may reconnect
+        requireSenderAtItsUrls(request, states);
         if (old != null) {
             change(new MemberChange(MemberChange.Kind.REMOVE, old, 0));
         }
         MemberId id = MemberIds.memberId(request.urls(), UUID.randomUUID().toString());
         ServerConfig.Reconfig limits = config.cluster().reconfig();
+        // A learner that never becomes a voter must not keep the cluster from regaining a member.
+        boolean returns = registries.members().removed().values().stream().anyMatch(request::sharesUrlWith);
+        long maxLearners = returns ? Long.MAX_VALUE : limits.maxLearners();
         change(
                 request.replica()
                         ? new MemberChange(
                                 MemberChange.Kind.ADD_REPLICA, request.toLearner(id), limits.maxReadReplicas())
-                        : new MemberChange(MemberChange.Kind.ADD, request.toLearner(id), limits.maxLearners()));
+                        : new MemberChange(MemberChange.Kind.ADD, request.toLearner(id), maxLearners));
         LOG.atInfo()
                 .addKeyValue("name", request.name())
                 .addKeyValue("added-peer-id", id.toString())
@@ -183,7 +197,7 @@ public final class JoinHandler {
                         || cluster.connectedSinceNanos().applyAsLong(id) != 0;
                 require(!running, entry + " is still running");
                 require(
-                        old == null && request.sharesUrlWith(member),
+                        old == null && ServerUrl.toStrings(request.urls()).containsAll(member.getPeerURLsList()),
                         entry + " has other peer URLs; if it is lost, run 'member remove'");
                 require(
                         registries.members().isReplica(id.value()) == request.replica(),
@@ -194,8 +208,8 @@ public final class JoinHandler {
         return old;
     }
 
-    private void requireSenderAtItsUrl(Request request) throws BootstrapException, InterruptedException {
-        Map<ServerUrl, JoinClient.PeerState> states = client.probe(request.urls());
+    private static void requireSenderAtItsUrls(Request request, Map<ServerUrl, JoinClient.PeerState> states)
+            throws BootstrapException {
         for (ServerUrl url : request.urls()) {
             switch (states.get(url)) {
                 case JoinClient.Empty empty when empty.nonce().equals(request.nonce()) -> {}

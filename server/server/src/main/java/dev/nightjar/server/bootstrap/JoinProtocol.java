@@ -22,8 +22,8 @@ import java.util.function.UnaryOperator;
  * The HTTP messages of {@code --initial-cluster-state=auto} on the peer port.
  *
  * <pre>
- *   GET /members?linearizable=true
- *     200, members, LEADER    a member with a quorum; the list is current
+ *   GET /members?probe=SENDER_ID (empty if it has none)
+ *     200, members, LEADER    a member with a quorum; the list is current, and so is REMOVED
  *     200, members            a member without a quorum, etcd, or Nightjar 0.3.0
  *     503, EMPTY, NONCE       an empty member
  *   POST /join?name=&amp;url=&amp;replica=&amp;token=&amp;cluster=&amp;nonce=
@@ -32,11 +32,14 @@ import java.util.function.UnaryOperator;
  * </pre>
  */
 final class JoinProtocol {
-    static final String PROBE = "/members?linearizable=true";
+    static final String PROBE = "/members?probe=";
     static final String JOIN = "/join";
 
     /** The leader's ID. */
     static final String LEADER = "X-Nightjar-Leader";
+
+    /** Whether the cluster has removed the sender, as opposed to never having known it. */
+    static final String REMOVED = "X-Nightjar-Removed";
 
     /** The {@link #fingerprint} of an empty member. */
     static final String EMPTY = "X-Nightjar-Empty";

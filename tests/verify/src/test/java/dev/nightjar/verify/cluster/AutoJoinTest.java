@@ -23,6 +23,7 @@ import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.CertificateFiles;
 import dev.nightjar.verify.driver.Ports;
 import dev.nightjar.verify.driver.ServerHttp;
+import dev.nightjar.verify.fault.injection.Operator;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -38,6 +39,7 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -51,8 +53,8 @@ class AutoJoinTest {
     Path directory;
 
     private final List<Host> hosts = new ArrayList<>();
-    private final Map<String, String> commonFlags =
-            new HashMap<>(Map.of("initial-cluster-state", "auto", "bcrypt-cost", "4"));
+    private final Map<String, String> commonFlags = new HashMap<>(
+            Map.of("initial-cluster-state", "auto", "bcrypt-cost", "4", "strict-reconfig-check", "false"));
     private final Host a = new Host("a");
     private final Host b = new Host("b");
     private final Host c = new Host("c");
@@ -104,8 +106,12 @@ class AutoJoinTest {
     }
 
     @Test
-    void empty_member_replaces_its_entry_once_the_others_have_a_quorum() {
+    void empty_member_replaces_its_entry_once_the_others_have_a_quorum_even_at_the_limit_of_learners() {
         startAll(a, b, c);
+        var _ = a.call(api -> Operator.add(api, new Host("absent").peerUrl(), true));
+        Host added = new Host("added");
+        added.start();
+        added.awaitReason("too many learner members");
         a.put("key");
         String oldId = a.server().memberId();
         b.kill();
@@ -182,7 +188,7 @@ class AutoJoinTest {
         long id = Long.parseUnsignedLong(c.server().memberId(), 16);
         a.kill();
         assertThat(audit).content().contains("MemberAdd", b.peerUrl(), c.peerUrl());
-        a.start("strict-reconfig-check", "false");
+        a.start();
         var _ = a.call(api -> api.cluster()
                 .memberRemove(MemberRemoveRequest.newBuilder().setID(id).build()));
         c.kill();
@@ -208,6 +214,41 @@ class AutoJoinTest {
         b.start();
 
         assertThat(b.keys()).containsExactly("of b");
+    }
+
+    @Test
+    void voter_keeps_its_data_if_the_cluster_was_bootstrapped_again_without_it() {
+        initial = List.of(a);
+        startAll(a, b);
+        b.kill();
+        a.wipe();
+        startAll(a);
+
+        b.start();
+
+        assertThatThrownBy(b::server).hasMessageContaining("may hold the only copy");
+        assertThat(b.dataDir().resolve("member/format")).exists();
+    }
+
+    @Test
+    void first_member_does_not_bootstrap_if_another_process_has_its_address() {
+        initial = List.of(a);
+        a.start("initial-cluster", list(List.of(a, b)));
+        a.awaitReason("b is unreachable");
+        Host twin = new Host("a");
+
+        twin.start("initial-advertise-peer-urls", a.peerUrl());
+
+        twin.awaitReason("another process has this member's peer URL");
+    }
+
+    @Test
+    void root_password_needs_peer_certificates() throws IOException {
+        a.start(
+                "root-password-file",
+                Files.writeString(directory.resolve("password"), "secret").toString());
+
+        assertThatThrownBy(a::server).hasMessageContaining("needs peer certificates");
     }
 
     @Test
@@ -262,6 +303,7 @@ class AutoJoinTest {
     }
 
     @Test
+    @Tag("backup")
     void cluster_restores_itself_each_time_that_all_voters_are_lost_and_its_replica_follows() throws Exception {
         commonFlags.put(
                 "backup-url",
