@@ -8,6 +8,8 @@
 import assert from 'node:assert/strict';
 import { browserTest, call, enableAuth, logIn, put, server } from './browser.mjs';
 
+const VERSION = /\s\d+\.\d+\.\d+(-\S+)?\s/;
+
 function row(page, ...texts) {
   return texts.reduce((rows, hasText) => rows.filter({ hasText }), page.getByRole('row'));
 }
@@ -21,8 +23,8 @@ function scrape(startTime, ...counts) {
 
 browserTest('members_are_shown_with_their_roles_and_states', async (page) => {
   await page.goto('#/cluster');
-  await row(page, 'Leader', 'this member', 'Up', 'of 2.0 GiB').waitFor();
-  await row(page, 'Read replica', '<script>alert(1)</script>\\xe2\\x80\\xae', 'Up').waitFor();
+  await row(page, 'Leader', 'this member', VERSION, 'Up', 'of 2.0 GiB').waitFor();
+  await row(page, 'Read replica', '<script>alert(1)</script>\\xe2\\x80\\xae', VERSION, 'Up').waitFor();
   await row(page, 'Learner', 'Not responding').waitFor();
   await page.getByText('2 of 3').waitFor();
   await page.getByText('No responding member has --backup-url').waitFor();
@@ -109,7 +111,7 @@ browserTest('a_user_without_the_root_role_sees_members_and_alarms_but_no_lag', a
   await logIn(page, 'plain');
   await page.getByRole('heading', { name: 'Replication lag needs the root role' }).waitFor();
   await page.getByRole('alert').filter({ hasText: 'NOSPACE alarm on' }).waitFor();
-  await row(page, 'Leader', 'this member').waitFor();
+  await row(page, 'Leader', 'this member', VERSION).waitFor();
   assert.equal(await row(page, 'Non-voting').count(), 2);
   assert.equal(await page.getByText('--backup-url').count(), 0);
 });

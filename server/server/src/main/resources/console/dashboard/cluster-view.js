@@ -130,7 +130,7 @@ class ClusterView extends View {
         <table class=${stale}>
           <thead>
             <tr>
-              <th>Member</th><th>Role</th><th class="optional">Client URLs</th>
+              <th>Member</th><th>Role</th><th>Version</th><th class="optional">Client URLs</th>
               ${this.#isRoot ? html`
                 <th>State</th><th class="number">Lag</th><th class="number optional">Revision</th><th>Size</th>` : ''}
             </tr>
@@ -143,6 +143,7 @@ class ClusterView extends View {
   #row(member) {
     const { label, tone = '' } = ROLES[member.role];
     const isLocal = member.id === this.#status.header.member_id;
+    const version = member.status?.nightjar_version ?? member.version;
     return html`
       <tr>
         <td>
@@ -150,6 +151,7 @@ class ClusterView extends View {
           <small>${formatId(member.id)}${isLocal ? ' · this member' : ''}</small>
         </td>
         <td><span class="badge ${tone}">${label}</span></td>
+        <td class="muted">${version ? untrusted(version) : '–'}</td>
         <td class="optional muted">${member.client_urls?.map((url) => html`<div>${untrusted(url)}</div>`) ?? '–'}</td>
         ${this.#isRoot ? statusCells(member) : ''}
       </tr>`;
@@ -166,12 +168,15 @@ class ClusterView extends View {
   }
 }
 
-/** Returns what any user may know of the members, in the form of Admin.DescribeCluster. */
+/** Returns what any user may know of the members, in the form of Admin.DescribeCluster, plus this one's version. */
 async function listMembers(leader, signal) {
   const { members } = await call('/v3/cluster/member/list', {}, signal);
+  // Behind a load balancer, the call can reach an older member that lacks the method.
+  const local = await call('/nightjar/v1/admin/version', {}, signal).catch(() => ({}));
   return members.map(({ ID, name, clientURLs, isLearner }) => {
     const voterRole = ID === leader ? 'LEADER' : 'FOLLOWER';
-    return { id: ID, name, client_urls: clientURLs, role: isLearner ? 'NON_VOTING' : voterRole };
+    const version = ID === local.member_id ? local.nightjar_version : undefined;
+    return { id: ID, name, version, client_urls: clientURLs, role: isLearner ? 'NON_VOTING' : voterRole };
   });
 }
 

@@ -410,7 +410,8 @@ final class ServerStartup {
                         config.cluster().reconfig().maxReadReplicas()),
                 config.budget(),
                 config.budget().newClientPool(config.client().grpc().maxUnreadBytes()),
-                environment.clock());
+                environment.clock(),
+                Version.NIGHTJAR);
     }
 
     private static CompactionSettings compaction(ServerConfig.Compaction settings, Duration maxThrottleDelay) {

@@ -141,7 +141,9 @@ final class ScriptedServer implements AutoCloseable {
     }
 
     private synchronized List<String> response(String request) {
-        if (responses.isEmpty() && request.startsWith("Admin/DescribeCluster")) {
+        boolean versionScripted = String.valueOf(responses.peek()).contains("nightjar_version");
+        if ((responses.isEmpty() && request.startsWith("Admin/DescribeCluster"))
+                || (!versionScripted && request.startsWith("Admin/DescribeVersion"))) {
             return List.of("<! UNIMPLEMENTED unknown service"); // not recorded, so that a script also fits etcdctl
         }
         if (request.startsWith("Cluster/MemberList [hasleader: true]")) {

@@ -149,6 +149,7 @@ record Route(
         methods.put("/nightjar/v1/admin/cluster", AdminGrpc.getDescribeClusterMethod());
         methods.put("/nightjar/v1/admin/replica/add", AdminGrpc.getAddReplicaMethod());
         methods.put("/nightjar/v1/admin/usage", AdminGrpc.getDescribeUsageMethod());
+        methods.put("/nightjar/v1/admin/version", AdminGrpc.getDescribeVersionMethod());
         methods.put("/nightjar/v1/history/revision", HistoryGrpc.getFindRevisionMethod());
         methods.put("/nightjar/v1/history/log", HistoryGrpc.getLogMethod());
         return methods;

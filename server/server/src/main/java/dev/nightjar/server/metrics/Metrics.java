@@ -312,6 +312,9 @@ public final class Metrics {
         registry.gauge("etcd_server_version", "The etcd version as a label; always 1.", "server_version")
                 .labelValues(Version.ETCD)
                 .set(1);
+        registry.gauge("nightjar_build_info", "The Nightjar version as a label; always 1.", "version")
+                .labelValues(Version.NIGHTJAR)
+                .set(1);
         for (String code : List.of("200", "500", "503")) {
             scrapes.initLabelValues(code);
         }

@@ -514,6 +514,7 @@ public final class Node implements AutoCloseable {
                 .setAppliedIndex(consensus.status().appliedIndex())
                 .setDbSize(store.sizeBytes())
                 .setDbSizeQuota(admin.reportedQuotaBytes())
+                .setNightjarVersion(settings.nightjarVersion())
                 .build();
     }
 

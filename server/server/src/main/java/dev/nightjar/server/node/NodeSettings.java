@@ -48,7 +48,8 @@ public record NodeSettings(
         ReadReplicas replicas,
         ResourceBudget budget,
         ResourcePool pool,
-        InstantSource clock) {
+        InstantSource clock,
+        String nightjarVersion) {
 
     /**
      * The settings for read replicas.

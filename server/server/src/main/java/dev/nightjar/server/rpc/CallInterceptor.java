@@ -38,7 +38,8 @@ public final class CallInterceptor {
             "etcdserverpb.Maintenance/Snapshot",
             "nightjar.v1.Admin/ListWatchers",
             "nightjar.v1.Admin/DescribeCluster",
-            "nightjar.v1.Admin/DescribeUsage");
+            "nightjar.v1.Admin/DescribeUsage",
+            "nightjar.v1.Admin/DescribeVersion");
 
     /** An election may take one or two timeouts, and waiting for it is cheaper for a client than reconnecting. */
     private static final int MAX_NO_LEADER_CHECKS = 3;

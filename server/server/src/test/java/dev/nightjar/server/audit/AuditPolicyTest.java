@@ -52,6 +52,7 @@ final class AuditPolicyTest {
             "Admin/ListWatchers",
             "Admin/DescribeCluster",
             "Admin/DescribeUsage",
+            "Admin/DescribeVersion",
             "Subscription/Subscribe",
             "History/FindRevision",
             "History/Log",

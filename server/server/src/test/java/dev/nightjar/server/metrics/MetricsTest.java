@@ -6,6 +6,7 @@ package dev.nightjar.server.metrics;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.server.config.Version;
 import dev.nightjar.server.rpc.Statuses;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
@@ -71,6 +72,7 @@ class MetricsTest {
         metrics.clusterVersion.bind(() -> Set.of(List.of("3.7")));
 
         assertThat(text())
+                .contains("nightjar_build_info{version=\"" + Version.NIGHTJAR + "\"} 1")
                 .contains("etcd_server_version{server_version=\"3.7.3\"} 1")
                 .contains("etcd_server_go_version{server_go_version=\"java25\"} 1")
                 .contains("etcd_server_id{server_id=\"8e9e05c52164694d\"} 1")

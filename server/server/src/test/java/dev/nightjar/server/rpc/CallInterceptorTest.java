@@ -95,6 +95,8 @@ final class CallInterceptorTest {
                 .isNull();
         assertThat(interceptor.check("etcdserverpb.Maintenance/Snapshot", headers(), true))
                 .isNull();
+        assertThat(interceptor.check("nightjar.v1.Admin/DescribeVersion", headers(), false))
+                .isNull();
         assertThat(interceptor.check("nightjar.v1.Admin/DescribeUsage", headers(), false))
                 .isNull();
     }

@@ -440,8 +440,17 @@ class AuthorizationTest {
         ApiClient root = Accounts.enable(anonymous);
         Accounts.addUser(root, "plain");
         ApiClient plain = Accounts.logIn(anonymous, "plain");
-        AdminGrpc.getServiceDescriptor()
-                .getMethods()
+        assertThat(ServerHttp.send(
+                                address(),
+                                "POST",
+                                "/nightjar/v1/admin/version",
+                                "{}",
+                                "Authorization",
+                                Accounts.token(anonymous, "plain"))
+                        .body())
+                .contains("nightjar_version");
+        AdminGrpc.getServiceDescriptor().getMethods().stream()
+                .filter(method -> !method.equals(AdminGrpc.getDescribeVersionMethod()))
                 .forEach(method -> assertThat(OpenCall.start(plain, method.getFullMethodName())
                                 .finish(EMPTY))
                         .as(method.getFullMethodName())

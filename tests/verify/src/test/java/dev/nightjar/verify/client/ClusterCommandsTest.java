@@ -6,6 +6,7 @@ package dev.nightjar.verify.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.server.config.Version;
 import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.Cluster;
 import dev.nightjar.verify.driver.ClusterSize;
@@ -40,11 +41,18 @@ class ClusterCommandsTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final Pattern MEMBER_ADDED = Pattern.compile("Member +([0-9a-f]+) added");
 
+    /** What ctl appends to etcdctl's status in the formats simple, json and fields. */
+    private static final Pattern VERSION_FIELD =
+            Pattern.compile("(?m), @$|,\"NightjarVersion\":\"@\"|^\"NightjarVersion\" : \"@\"\n"
+                    .replace("@", Pattern.quote(Version.NIGHTJAR)));
+
+    private final ServerKind kind;
     private final Path directory;
     private final Cluster cluster;
     private final String endpoints;
 
     ClusterCommandsTest(ServerKind kind) throws IOException {
+        this.kind = kind;
         directory = FreshServer.newDirectory();
         cluster = Cluster.start(kind, directory, 3);
         endpoints = IntStream.range(0, 3)
@@ -67,6 +75,12 @@ class ClusterCommandsTest {
                 .replaceAll("\\bm[0-2]\\b", "NAME");
     }
 
+    private static String withoutVersion(String text) {
+        return text.contains("NIGHTJAR VERSION │\n")
+                ? text.replaceAll("(?m)[┬│┼┴][^┬│┼┴\n]+([┐│┤┘])$", "$1")
+                : VERSION_FIELD.matcher(text).replaceAll("");
+    }
+
     private String run(ClusterTool tool, String... arguments) {
         Commands.Result result = tool.tryRun(endpoints, arguments);
         assertThat(result.exitCode())
@@ -80,7 +94,7 @@ class ClusterCommandsTest {
         String[] last = {""};
         Await.until("both tools print the same output for: " + String.join(" ", arguments), TIMEOUT, () -> {
             last[0] = normalize(run(ClusterTool.ETCDCTL, arguments));
-            return last[0].equals(normalize(run(ClusterTool.NIGHTJAR_CTL, arguments)));
+            return last[0].equals(normalize(withoutVersion(run(ClusterTool.NIGHTJAR_CTL, arguments))));
         });
         return last[0];
     }
@@ -94,6 +108,11 @@ class ClusterCommandsTest {
         for (String format : List.of("simple", "json", "fields", "table")) {
             var _ = awaitSameOutput("member", "list", "-w", format);
             var _ = awaitSameOutput("endpoint", "status", "--cluster", "-w", format);
+            String status = run(ClusterTool.NIGHTJAR_CTL, "endpoint", "status", "-w", format);
+            assertThat(Pattern.compile(Version.NIGHTJAR, Pattern.LITERAL)
+                            .matcher(status)
+                            .results())
+                    .hasSize(kind.isEtcd() ? 0 : 3);
             var _ = awaitSameOutput("endpoint", "hashkv", "--cluster", "-w", format);
         }
         assertThat(awaitSameOutput("endpoint", "health", "--cluster"))

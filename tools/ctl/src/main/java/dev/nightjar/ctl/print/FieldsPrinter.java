@@ -181,6 +181,9 @@ final class FieldsPrinter extends Printer {
             field("Endpoint", Quoted.of(endpoint.endpoint()));
             field("DowngradeTargetVersion", Quoted.of(status.getDowngradeInfo().getTargetVersion()));
             field("DowngradeEnabled", Boolean.toString(status.getDowngradeInfo().getEnabled()));
+            if (!endpoint.nightjarVersion().isEmpty()) {
+                field("NightjarVersion", Quoted.of(endpoint.nightjarVersion()));
+            }
             output.line("");
         }
     }

@@ -143,6 +143,10 @@ final class JsonPrinter extends Printer {
                 json.text(endpoint.endpoint());
                 json.writer().name("Status");
                 json.message(endpoint.status());
+                if (!endpoint.nightjarVersion().isEmpty()) {
+                    json.writer().name("NightjarVersion");
+                    json.text(endpoint.nightjarVersion());
+                }
                 json.writer().endObject();
             }
             json.writer().endArray();

@@ -63,8 +63,8 @@ public abstract class Printer {
     /** The result of one endpoint's health check; {@code error} is empty if it is healthy. */
     public record EndpointHealth(String endpoint, boolean healthy, long tookNanos, String error) {}
 
-    /** The Status response of one endpoint. */
-    public record EndpointStatus(String endpoint, StatusResponse status, boolean readReplica) {}
+    /** The Status response of one endpoint. The Nightjar version is empty if it is unknown. */
+    public record EndpointStatus(String endpoint, StatusResponse status, boolean readReplica, String nightjarVersion) {}
 
     /** The HashKV response of one endpoint. */
     public record EndpointHashKv(String endpoint, HashKVResponse hash) {}

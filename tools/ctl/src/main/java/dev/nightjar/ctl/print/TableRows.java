@@ -17,8 +17,8 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Converts members and endpoint results to the rows shared by the {@code simple} and {@code table} formats. Rows that
- * include a read replica get a last column with the role; all others are exactly etcdctl's.
+ * Converts members and endpoint results to the rows shared by the {@code simple} and {@code table} formats. etcdctl's
+ * columns keep their positions. The role follows if there is a read replica, then the Nightjar version if one is known.
  */
 final class TableRows {
 
@@ -92,18 +92,25 @@ final class TableRows {
     }
 
     static List<String> statusColumns(List<EndpointStatus> endpoints) {
-        return endpoints.stream().anyMatch(EndpointStatus::readReplica)
-                ? append(STATUS_COLUMNS, ROLE_COLUMN)
-                : STATUS_COLUMNS;
+        return withOptionalCells(STATUS_COLUMNS, endpoints, ROLE_COLUMN, "NIGHTJAR VERSION");
     }
 
     static List<List<String>> statuses(List<EndpointStatus> endpoints) {
-        boolean showRoles = endpoints.stream().anyMatch(EndpointStatus::readReplica);
         return endpoints.stream()
-                .map(endpoint -> showRoles
-                        ? append(status(endpoint), role(endpoint.status().getIsLearner(), endpoint.readReplica()))
-                        : status(endpoint))
+                .map(endpoint -> withOptionalCells(
+                        status(endpoint),
+                        endpoints,
+                        role(endpoint.status().getIsLearner(), endpoint.readReplica()),
+                        endpoint.nightjarVersion()))
                 .toList();
+    }
+
+    private static List<String> withOptionalCells(
+            List<String> row, List<EndpointStatus> endpoints, String role, String version) {
+        List<String> cells = endpoints.stream().anyMatch(EndpointStatus::readReplica) ? append(row, role) : row;
+        boolean showVersions = endpoints.stream()
+                .anyMatch(endpoint -> !endpoint.nightjarVersion().isEmpty());
+        return showVersions ? append(cells, version) : cells;
     }
 
     private static List<String> status(EndpointStatus endpoint) {

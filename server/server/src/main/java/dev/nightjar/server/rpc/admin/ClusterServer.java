@@ -22,6 +22,7 @@ import dev.nightjar.api.v1.AddReplicaRequest;
 import dev.nightjar.api.v1.AddReplicaResponse;
 import dev.nightjar.api.v1.AdminGrpc;
 import dev.nightjar.api.v1.DescribeClusterResponse;
+import dev.nightjar.api.v1.DescribeVersionResponse;
 import dev.nightjar.api.v1.MemberInfo;
 import dev.nightjar.api.v1.MemberStatus;
 import dev.nightjar.consensus.MemberId;
@@ -33,6 +34,7 @@ import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.MemberIds;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
+import dev.nightjar.server.config.Version;
 import dev.nightjar.server.node.ClusterAdmin;
 import dev.nightjar.server.node.RaftStatus;
 import dev.nightjar.server.node.proposal.ReadBarrier;
@@ -102,6 +104,7 @@ public final class ClusterServer implements MethodRegistry.Service {
                 AdminGrpc.getDescribeClusterMethod(),
                 AccessPolicy.ROOT_MAINTENANCE,
                 (call, _) -> describeCluster(call));
+        registry.unary(AdminGrpc.getDescribeVersionMethod(), AccessPolicy.USER, (call, _) -> describeVersion(call));
     }
 
     private void memberList(UnaryCall call, MemberListRequest request) {
@@ -114,6 +117,13 @@ public final class ClusterServer implements MethodRegistry.Service {
         } else {
             respond.run();
         }
+    }
+
+    private void describeVersion(UnaryCall call) {
+        call.respond(DescribeVersionResponse.newBuilder()
+                .setMemberId(raft.identity().memberId().value())
+                .setNightjarVersion(Version.NIGHTJAR)
+                .build());
     }
 
     private void describeCluster(UnaryCall call) {

@@ -161,7 +161,8 @@ final class TestMember implements AutoCloseable {
                 new NodeSettings.ReadReplicas(false, 0),
                 ResourceBudget.of(0),
                 pool,
-                InstantSource.system());
+                InstantSource.system(),
+                "test");
     }
 
     /** Leaves no memory for further streams or watchers. */

@@ -12,6 +12,8 @@ import dev.nightjar.api.etcdserverpb.MemberListRequest;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.StatusRequest;
 import dev.nightjar.api.etcdserverpb.StatusResponse;
+import dev.nightjar.api.v1.DescribeVersionRequest;
+import dev.nightjar.api.v1.DescribeVersionResponse;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.ConnectionOptions;
 import dev.nightjar.ctl.client.CtlException;
@@ -59,7 +61,8 @@ public final class EndpointCommand extends CommandGroup {
                 "Prints the status of each endpoint.",
                 "Columns of the simple format: endpoint, ID, version, storage version, DB size, size in use,"
                         + " percentage not in use, quota, is leader, is learner, Raft term, Raft index, applied index, errors,"
-                        + " downgrade target version, downgrade enabled, and the role if any endpoint is a read replica."
+                        + " downgrade target version, downgrade enabled, the role if any endpoint is a read replica,"
+                        + " and the Nightjar version if any endpoint reports one."
             })
     void status() {
         printStatus(context(), allMembers);
@@ -76,11 +79,25 @@ public final class EndpointCommand extends CommandGroup {
             if (status.getIsLearner() && !replicas.contains(id)) {
                 replicas.addAll(MemberCommand.readReplicas(connection));
             }
-            statuses.add(new EndpointStatus(endpoint, status, replicas.contains(id)));
+            statuses.add(new EndpointStatus(endpoint, status, replicas.contains(id), nightjarVersion(connection, id)));
         });
         printer.endpointStatus(statuses);
         if (!errors.isEmpty()) {
             throw new CtlException(ExitCode.ERROR, "");
+        }
+    }
+
+    /**
+     * Returns the member's Nightjar version, or an empty string if the endpoint does not tell: it is etcd, etcd's proxy
+     * or an old release, or a load balancer has sent this call to another member.
+     */
+    private static String nightjarVersion(Connection connection, long memberId) {
+        try {
+            DescribeVersionResponse response =
+                    connection.admin().describeVersion(DescribeVersionRequest.getDefaultInstance());
+            return response.getMemberId() == memberId ? response.getNightjarVersion() : "";
+        } catch (StatusRuntimeException _) {
+            return "";
         }
     }
 
