@@ -52,10 +52,10 @@
     <grpc.version>1.85.1</grpc.version>
     <grpc.generator.version>1.82.2</grpc.generator.version>
     <common-protos.version>2.64.1</common-protos.version>
-    <netty.version>4.2.18.Final</netty.version>
+    <netty.version>4.2.22.Final</netty.version>
     <jraft.version>1.4.1</jraft.version>
     <slf4j.version>2.0.20</slf4j.version>
-    <logback.version>1.6.6</logback.version>
+    <logback.version>1.6.10</logback.version>
     <prometheus.version>1.10.0</prometheus.version>
     <bcrypt.version>0.10.2</bcrypt.version>
     <jose-jwt.version>10.10</jose-jwt.version>

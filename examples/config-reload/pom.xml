@@ -21,7 +21,7 @@
     <dependency>
       <groupId>ch.qos.logback</groupId>
       <artifactId>logback-classic</artifactId>
-      <version>1.6.6</version>
+      <version>1.6.10</version>
       <scope>runtime</scope>
     </dependency>
     <dependency>

@@ -16,6 +16,7 @@ import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.epoll.Epoll;
 import io.netty.channel.epoll.EpollChannelOption;
 import io.netty.channel.epoll.EpollDomainSocketChannel;
+import io.netty.channel.epoll.EpollIoHandler;
 import io.netty.channel.epoll.EpollServerDomainSocketChannel;
 import io.netty.channel.epoll.EpollServerSocketChannel;
 import io.netty.channel.epoll.EpollSocketChannel;
@@ -75,7 +76,7 @@ public final class EventLoops implements AutoCloseable {
     private EventLoops(int loops, boolean epoll, String name) {
         this.epoll = epoll;
         group = new Group(
-                loops, newThreadFactory(name), epoll ? HalfCloseEpollHandler.newFactory() : NioIoHandler.newFactory());
+                loops, newThreadFactory(name), epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory());
         List<EventLoop> members = new ArrayList<>();
         for (EventExecutor member : group) {
             members.add((EventLoop) member);

@@ -200,7 +200,7 @@ final class TlsContextFactory {
         }
     }
 
-    /** Netty selects BoringSSL's key by the enabled TLS 1.2 suites, even in TLS 1.3. */
+    /** Netty can select BoringSSL's key by the enabled TLS 1.2 suites, even in TLS 1.3. */
     private boolean hasCipherSuiteFor(PublicKey key) {
         String prefix = key instanceof RSAPublicKey ? "TLS_ECDHE_RSA_" : "TLS_ECDHE_ECDSA_";
         return cipherSuites().stream()
