@@ -72,7 +72,6 @@
     <!-- The console's libraries. server/server/src/main/resources/console/files.properties repeats these versions. -->
     <lit-html.version>3.3.2</lit-html.version>
     <uplot.version>1.6.30</uplot.version>
-    <jsdiff.version>5.1.0</jsdiff.version>
 
     <!-- Only its descriptors are used, at build time, for the console's field names. -->
     <kubernetes-proto.version>27.0.1</kubernetes-proto.version>
@@ -363,11 +362,6 @@
         <groupId>org.webjars.npm</groupId>
         <artifactId>uplot</artifactId>
         <version>${uplot.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>org.webjars.npm</groupId>
-        <artifactId>diff</artifactId>
-        <version>${jsdiff.version}</version>
       </dependency>
       <dependency>
         <groupId>org.pcollections</groupId>

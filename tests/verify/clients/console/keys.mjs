@@ -177,6 +177,20 @@ browserTest('history_has_diffs_and_deletions_down_to_the_compaction', async (pag
   assert.equal(await page.locator('ins').textContent(), 'three');
 });
 
+browserTest('a_diff_is_minimal_up_to_its_limit', async (page) => {
+  await page.goto('');
+  const diff = (...args) => page.evaluate(async ([before, after, maxEdits]) => {
+    const { editScript } = await import('./keys/edit-script.js');
+    return editScript([...before], [...after], maxEdits).map(({ kind, lines }) => `${kind} ${lines.join('')}`).join(', ');
+  }, args);
+
+  assert.equal(await diff('', 'ab', 9), 'added ab');
+  assert.equal(await diff('ab', '', 9), 'removed ab');
+  assert.equal(await diff('abbc', 'bbca', 9), 'removed a, kept bbc, added a');
+  assert.equal(await diff('abcd', 'axyd', 4), 'kept a, removed bc, added xy, kept d');
+  assert.equal(await diff('abcd', 'axyd', 3), 'removed abcd, added axyd');
+});
+
 browserTest('broken_json_replaces_valid_json_only_with_consent', async (page) => {
   const warning = page.getByText('Not saved: the stored value is JSON, and yours is not.');
   await put('/json', '{"a": 1}');

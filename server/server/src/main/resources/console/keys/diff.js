@@ -9,9 +9,9 @@ import { escapeBytes, toText } from '../bytes.js';
 import { plural } from '../format.js';
 import { describeEncryption, kubernetesRows, loadSchemaFor } from '../kubernetes/objects.js';
 import { rowsToText } from '../kubernetes/yaml.js';
-import { diffArrays } from '../lib/diff.js';
 import { html } from '../lib/lit-html.js';
 import { icon } from '../widgets.js';
+import { editScript } from './edit-script.js';
 import { formatHex, formatJson, formatText } from './value-format.js';
 
 const CONTEXT_LINES = 3;
@@ -30,18 +30,17 @@ export async function renderDiff(before, after) {
   }
   await loadSchemaFor([before, after]);
   const [oldLines, newLines] = comparableTexts(before, after).map((text) => text.match(LINE) ?? []);
-  const parts = diffArrays(oldLines, newLines, { maxEditLength: MAX_CHANGED_LINES })
-    ?? [{ removed: true, value: oldLines }, { added: true, value: newLines }];
+  const parts = editScript(oldLines, newLines, MAX_CHANGED_LINES);
   const rows = [];
   let budget = MAX_SHOWN_CHARACTERS;
-  for (const [index, { added, removed, value: lines }] of parts.entries()) {
-    if (added || removed) {
+  for (const [index, { kind, lines }] of parts.entries()) {
+    if (kind !== 'kept') {
       const text = lines.join('');
       // Takes at most half of what remains, so that a removal leaves space for the addition after it.
       const shown = text.slice(0, budget / 2);
       budget -= shown.length;
       rows.push(
-        added ? html`<ins>${shown}</ins>` : html`<del>${shown}</del>`,
+        kind === 'added' ? html`<ins>${shown}</ins>` : html`<del>${shown}</del>`,
         shown === text ? '' : omission('The rest of this change is not shown'));
     } else {
       rows.push(context(lines, index === 0, index === parts.length - 1));
