@@ -288,7 +288,7 @@ public final class MemberInitializer {
     }
 
     /**
-     * Empties a removed member by renaming its directory, in place of that of an earlier removal. Returns the new path.
+     * Empties a removed member by renaming its directory, which replaces an earlier copy. Returns the new path.
      *
      * @param logDirectory {@code --wal-dir}, or null for the default
      * @throws UnusableFilesException if the member has files outside that directory, or is running
