@@ -19,11 +19,12 @@ RUN --mount=type=cache,target=/root/.m2 packaging/build --skip-check \
 
 FROM debian:13-slim
 # curl and etcdctl are for probes; nightjarctl would start a second JVM within the container's memory limit.
-# etcd's image has the CA certificates, the user nonroot and /var/etcd. The files in packaging/deploy/ use the user 2379.
+# etcd's image has the user nonroot, /var/etcd, and all CAs in one file, which a mount can replace. packaging/deploy/ uses UID 2379.
 # hadolint ignore=DL3008
 RUN apt-get update \
     && apt-get install --yes --no-install-recommends ca-certificates curl \
     && rm -rf /var/lib/apt/lists/* \
+    && find /etc/ssl/certs -type l -delete \
     && groupadd --gid 65532 nonroot \
     && useradd --uid 65532 --gid 65532 --key UID_MAX=65532 --no-log-init --create-home nonroot \
     && groupadd --gid 2379 nightjar \

@@ -43,11 +43,17 @@ public class ChainTrustManager extends X509ExtendedTrustManager {
      * @throws TlsFilesException if the trust anchors cannot be loaded
      */
     public ChainTrustManager(@Nullable Path caFile, String serverName, InstantSource clock) throws TlsFilesException {
-        verifier = new ChainVerifier(caFile == null ? systemAnchors() : TlsFiles.certificates(caFile), clock);
+        this(caFile == null ? systemAnchors() : TlsFiles.certificates(caFile), serverName, clock);
+    }
+
+    /** Creates a trust manager with these trust anchors. */
+    public ChainTrustManager(List<X509Certificate> anchors, String serverName, InstantSource clock) {
+        verifier = new ChainVerifier(anchors, clock);
         this.serverName = serverName;
     }
 
-    private static List<X509Certificate> systemAnchors() throws TlsFilesException {
+    /** Returns the trust anchors of the Java runtime. */
+    public static List<X509Certificate> systemAnchors() throws TlsFilesException {
         try {
             TrustManagerFactory factory = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
             factory.init((KeyStore) null);

@@ -267,7 +267,7 @@ final class Flags {
     static final Flag<String> TRUSTED_CA_FILE = define(TLS, "trusted-ca-file", STRING, "")
             .fileKey("client-transport-security.trusted-ca-file")
             .help("CA bundle for verifying client certificates (PEM). If set, clients must present a certificate."
-                    + " If unset, --client-cert-auth uses the JVM's default trust store.");
+                    + " If unset, --client-cert-auth uses the system CAs.");
     static final Flag<String> CLIENT_CRL_FILE = define(TLS, "client-crl-file", STRING, "")
             .noFileKey()
             .help("Revocation list for client certificates (DER).");

@@ -42,7 +42,7 @@ final class CertificateTrustManager extends ChainTrustManager implements Resumab
      */
     CertificateTrustManager(TlsConfig.Verification rules, String serverName, InstantSource clock)
             throws TlsFilesException {
-        super(rules.trustedCaFile().isEmpty() ? null : Path.of(rules.trustedCaFile()), serverName, clock);
+        super(TrustAnchors.load(rules.trustedCaFile(), System.getenv()), serverName, clock);
         this.revoked = rules.crlFile().isEmpty() ? Set.of() : TlsFiles.revokedSerials(Path.of(rules.crlFile()));
         this.rules = rules;
     }

@@ -12,7 +12,6 @@ import io.grpc.netty.NettySslContextChannelCredentials;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
-import java.nio.file.Path;
 import java.time.InstantSource;
 import javax.net.ssl.SSLException;
 
@@ -39,7 +38,7 @@ public final class DiscoveryTls {
             builder.trustManager(InsecureTrustManagerFactory.INSTANCE);
         } else {
             builder.trustManager(
-                    new ChainTrustManager(caFile.isEmpty() ? null : Path.of(caFile), "", InstantSource.system()));
+                    new ChainTrustManager(TrustAnchors.load(caFile, System.getenv()), "", InstantSource.system()));
         }
         try {
             return NettySslContextChannelCredentials.create(builder.build());
