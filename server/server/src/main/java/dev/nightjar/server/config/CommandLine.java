@@ -4,6 +4,7 @@
  */
 package dev.nightjar.server.config;
 
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -104,6 +105,9 @@ public final class CommandLine {
             var _ = LogLevel.parse(values.get(Flags.LOG_LEVEL));
         } catch (ConfigException e) {
             return new StartRequest.Panic(List.copyOf(notices), e.getMessage()); // etcd panics on an unknown log level
+        }
+        if (Boolean.parseBoolean(environment.get(ImageSwap.VARIABLE))) {
+            new ImageSwap(Path.of("/"), Path.of("").toAbsolutePath(), environment).apply(values, notices);
         }
         ConfigReader reader = new ConfigReader(values);
         ServerConfig config = reader.read();

@@ -133,12 +133,15 @@ final class ConfigReader {
         }
     }
 
-    private ServerConfig.Member member() {
-        String name = flags.get(Flags.NAME);
+    static Path dataDir(FlagValues flags) {
         String dataDir = flags.get(Flags.DATA_DIR);
+        return Path.of(dataDir.isEmpty() ? flags.get(Flags.NAME) + ".etcd" : dataDir);
+    }
+
+    private ServerConfig.Member member() {
         String walDir = flags.get(Flags.WAL_DIR);
         return new ServerConfig.Member(
-                name, Path.of(dataDir.isEmpty() ? name + ".etcd" : dataDir), walDir.isEmpty() ? null : Path.of(walDir));
+                flags.get(Flags.NAME), dataDir(flags), walDir.isEmpty() ? null : Path.of(walDir));
     }
 
     private ServerConfig.Cluster cluster() throws ConfigException {

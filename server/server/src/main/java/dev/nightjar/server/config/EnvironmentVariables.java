@@ -21,7 +21,8 @@ final class EnvironmentVariables {
     private static final List<String> PREFIXES = List.of("ETCD_", "NIGHTJAR_");
 
     /** Used by the start scripts and the image, so they are not reported as unrecognized. */
-    private static final Set<String> SCRIPT_VARIABLES = Set.of("NIGHTJAR_JAVA_OPTS", "NIGHTJAR_JDK_MIRROR", "NIGHTJAR_SWAP_CHECK");
+    private static final Set<String> SCRIPT_VARIABLES =
+            Set.of("NIGHTJAR_JAVA_OPTS", "NIGHTJAR_JDK_MIRROR", ImageSwap.VARIABLE);
 
     private static final String CONFLICT_MESSAGE =
             "conflicting environment variable is shadowed by corresponding command-line"
@@ -92,7 +93,9 @@ final class EnvironmentVariables {
 
     private static StartRequest.Notice unrecognizedNotice(String variable, String value) {
         Map<String, String> fields = new LinkedHashMap<>();
-        fields.put("environment-variable", variable + "=" + CommandLine.redactUrl(value));
+        fields.put(
+                "environment-variable",
+                variable + "=" + (variable.endsWith("PASSWORD") ? "***" : CommandLine.redactUrl(value)));
         String advice = RemovedFlags.adviceForVariable(variable);
         if (advice != null) {
             fields.put("remedy", advice);
