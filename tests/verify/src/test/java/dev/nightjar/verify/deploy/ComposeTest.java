@@ -4,148 +4,160 @@
  */
 package dev.nightjar.verify.deploy;
 
-import static dev.nightjar.verify.deploy.DeployFiles.at;
-import static dev.nightjar.verify.deploy.DeployFiles.strings;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
-import com.google.gson.JsonElement;
-import com.google.gson.JsonObject;
-import com.google.gson.JsonParser;
 import dev.nightjar.verify.driver.Await;
+import dev.nightjar.verify.driver.Commands;
 import dev.nightjar.verify.driver.ServerHttp;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
-import java.util.stream.Stream;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
-import org.junit.jupiter.api.condition.EnabledOnOs;
-import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs the services of {@code packaging/deploy/compose.yaml} as processes. The tests share one cluster and leave it healthy. */
-@EnabledOnOs(OS.LINUX)
+/** Runs {@code packaging/deploy/compose.yaml} on free host ports. The tests share one cluster and leave it healthy. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@Tag("operations")
+@Tag("containers")
 class ComposeTest {
-    private static final int CLIENT_PORT = 2379;
-    private static final int METRICS_PORT = 2381;
+    private static final String FILE = "packaging/deploy/compose.yaml";
+    private static final List<String> MEMBERS = List.of("m1", "m2", "m3");
 
-    private final JsonObject services = at(
-                    DeployFiles.yaml("packaging/deploy/compose.yaml").getFirst(), "services")
-            .getAsJsonObject();
-    private final List<Container> members = new ArrayList<>();
+    private final String image = ContainerEngine.image();
+    private final String project = "nightjar-test-" + UUID.randomUUID();
+    private final Map<String, String> environment = new HashMap<>();
+
+    /** Serves Docker's API to Compose, if the engine is podman. */
+    private @Nullable Process podmanService;
 
     @BeforeAll
     void createCluster(@TempDir Path directory) throws IOException {
-        ContainerNetwork network = new ContainerNetwork(directory);
-        for (String name : services.keySet()) {
-            members.add(new Container(spec(name), network, directory));
+        String text = DeployFiles.text(FILE)
+                .replace("nightjar:local", image)
+                .replaceAll("127\\.0\\.0\\.1:\\d+:2379", "127.0.0.1::2379");
+        environment.put(
+                "COMPOSE_FILE",
+                Files.writeString(directory.resolve("compose.yaml"), text).toString());
+        if (ContainerEngine.run("--version").startsWith("podman")) {
+            Path socket = directory.resolve("socket");
+            podmanService = new ProcessBuilder(
+                            ContainerEngine.program(), "system", "service", "--time=0", "unix://" + socket)
+                    .redirectErrorStream(true)
+                    .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                    .start();
+            Commands.destroyOnJvmExit(podmanService);
+            Await.until("podman listens", ContainerEngine.TIMEOUT, () -> Files.exists(socket));
+            environment.put("DOCKER_HOST", "unix://" + socket);
         }
         up();
     }
 
     @AfterAll
-    void killCluster() {
-        members.forEach(Container::close);
+    void removeCluster() {
+        try {
+            var _ = compose("down", "--volumes");
+        } finally {
+            if (podmanService != null) {
+                podmanService.destroy();
+            }
+        }
     }
 
     @Test
-    void members_share_their_data_and_keep_it_when_all_containers_are_recreated() throws Exception {
-        members.getFirst().put("key", "value");
-
-        for (Container member : members) {
-            member.stop();
+    void members_serve_the_host_and_accept_their_settings() {
+        for (String member : MEMBERS) {
+            assertThat(ServerHttp.send(compose("port", member, "2379"), "GET", "/health", "")
+                            .statusCode())
+                    .isEqualTo(200);
         }
+        assertThat(compose("exec", "-T", "m1", "nightjarctl", "endpoint", "status", "--cluster"))
+                .hasLineCount(3);
+        assertThat(compose("logs"))
+                .contains("ready to serve client requests")
+                .doesNotContain("unrecognized environment variable", "cannot load native libraries");
+    }
+
+    @Test
+    void data_is_kept_when_all_containers_are_recreated() {
+        var _ = compose("exec", "-T", "m1", "etcdctl", "put", "recreated", "value");
+
+        var _ = compose("down");
         up();
 
-        assertThat(members).hasSize(3).allSatisfy(member -> member.assertValue("key", "value"));
+        assertOnAllMembers("recreated");
     }
 
     @Test
-    void all_environment_variables_are_recognized() {
-        assertThat(members)
-                .allSatisfy(member -> assertThat(member.log()).doesNotContain("unrecognized environment variable"));
+    void member_whose_volume_is_deleted_replaces_itself() {
+        var _ = compose("exec", "-T", "m1", "etcdctl", "put", "replaced", "value");
+        List<String> before = memberList();
+
+        var _ = compose("rm", "--stop", "--force", "m1");
+        var _ = ContainerEngine.run("volume", "rm", project + "_m1");
+        up();
+
+        assertOnAllMembers("replaced");
+        assertThat(memberList())
+                .hasSize(3)
+                .allMatch(member -> member.endsWith("false"), "is no learner")
+                .filteredOn(member -> !before.contains(member))
+                .singleElement()
+                .asString()
+                .contains("started, m1,");
     }
 
-    @Test
-    void health_check_of_the_image_passes() throws IOException {
-        Matcher instruction =
-                Pattern.compile("(?s)\nHEALTHCHECK .*?CMD (\\[.*?])").matcher(DeployFiles.text("Dockerfile"));
-        assertThat(instruction.find()).isTrue();
-        List<String> command = strings(JsonParser.parseString(instruction.group(1)));
-
-        Container member = members.getFirst();
-        member.await("passes the health check of the image", () -> member.succeeds(command));
+    private List<String> memberList() {
+        return compose("exec", "-T", "m2", "etcdctl", "member", "list").lines().toList();
     }
 
-    @Test
-    void alerts_and_dashboard_use_only_exported_metrics_and_labels() {
-        Container member = members.getFirst();
-        member.put("traffic", "value");
-
-        // Some series appear only during an alarm, or after the first request or ping to a peer has been recorded.
-        setAlarm(member, "ACTIVATE");
-        try {
-            assertThatCode(() -> Await.until(
-                            "all series are exported",
-                            Container.TIMEOUT,
-                            () -> missingSeries(member).isEmpty()))
-                    .as(() -> "missing: " + missingSeries(member))
-                    .doesNotThrowAnyException();
-        } finally {
-            setAlarm(member, "DEACTIVATE");
+    private void assertOnAllMembers(String key) {
+        for (String member : MEMBERS) {
+            assertThat(compose("exec", "-T", member, "etcdctl", "get", key, "--print-value-only"))
+                    .isEqualTo("value");
         }
     }
 
-    private static void setAlarm(Container member, String action) {
-        String request = "{\"action\":\"%s\",\"memberID\":1,\"alarm\":\"NOSPACE\"}".formatted(action);
-        Await.until(
-                action + " the alarm",
-                Container.TIMEOUT,
-                () -> ServerHttp.send(member.endpoint(CLIENT_PORT), "POST", "/v3/maintenance/alarm", request)
-                                .statusCode()
-                        == 200);
+    private void up() {
+        assertThatCode(this::startAndAwaitHealth)
+                .as(() -> compose("logs", "--tail=10"))
+                .doesNotThrowAnyException();
     }
 
-    private static List<String> missingSeries(Container member) {
-        String exposition = ServerHttp.send(member.endpoint(METRICS_PORT), "GET", "/metrics", "")
-                .body();
-        return Stream.concat(Query.ofAlerts().stream(), Query.ofDashboard().stream())
-                .flatMap(query -> query.missingFrom(exposition).stream())
-                .toList();
-    }
-
-    /** Starts all members and waits for their health checks, like {@code docker compose up --wait}. */
-    private void up() throws IOException {
-        for (Container member : members) {
-            member.start();
+    private void startAndAwaitHealth() {
+        var _ = compose("up", "--detach", "--no-build", "--no-recreate");
+        if (podmanService != null) { // without systemd, podman runs a health check only on request
+            for (String member : MEMBERS) {
+                String id = compose("ps", "--all", "--quiet", member);
+                Await.until(
+                        member + " is healthy",
+                        ContainerEngine.TIMEOUT,
+                        () -> ContainerEngine.tryRun("healthcheck", "run", id).exitCode() == 0
+                                && ContainerEngine.run("inspect", "--format={{.State.Health.Status}}", id)
+                                        .equals("healthy"));
+            }
         }
-        for (Container member : members) {
-            List<String> test = strings(at(services, member.hostName() + ".healthcheck.test"));
-            assertThat(test).startsWith("CMD");
-            member.await("is healthy", () -> member.succeeds(test.subList(1, test.size())));
-        }
+        var _ = compose("up", "--wait", "--no-build", "--no-recreate");
     }
 
-    private Container.Spec spec(String name) {
-        JsonElement service = at(services, name);
-        Map<String, String> environment = new HashMap<>();
-        at(service, "environment")
-                .getAsJsonObject()
-                .asMap()
-                .forEach((key, value) -> environment.put(key, value.getAsString()));
-        String mount = strings(at(service, "volumes")).getFirst();
-        return new Container.Spec(
-                name, strings(at(service, "command")), environment, mount.substring(mount.indexOf(':') + 1));
+    private String compose(String... arguments) {
+        List<String> command = new ArrayList<>(
+                ContainerEngine.isOnPath("docker-compose")
+                        ? List.of("docker-compose")
+                        : List.of(ContainerEngine.program(), "compose"));
+        command.add("--project-name=" + project);
+        command.addAll(List.of(arguments));
+        Commands.Result result = Commands.tryRun(DeployFiles.ROOT, ContainerEngine.TIMEOUT, command, environment);
+        assertThat(result.exitCode()).as("%s: %s", command, result.errors()).isZero();
+        return result.output().strip();
     }
 }

@@ -18,13 +18,22 @@ import java.util.stream.Stream;
 final class ContainerEngine {
     static final Duration TIMEOUT = Duration.ofMinutes(3);
 
+    private static final Optional<String> PROGRAM = variable("CONTAINER_ENGINE")
+            .or(() ->
+                    Stream.of("docker", "podman").filter(ContainerEngine::works).findFirst());
+
     private ContainerEngine() {}
 
     static String program() {
-        return variable("CONTAINER_ENGINE")
-                .or(() -> Stream.of("docker", "podman").filter(ContainerEngine::isOnPath).findFirst())
-                .orElseThrow(() -> new AssertionError(
-                        "this test needs a container engine: install docker or podman, or set CONTAINER_ENGINE"));
+        return PROGRAM.orElseThrow(() -> new AssertionError(
+                "this test needs a working container engine: docker or podman, or the program in CONTAINER_ENGINE"));
+    }
+
+    private static boolean works(String program) {
+        return isOnPath(program)
+                && Commands.tryRun(DeployFiles.ROOT, TIMEOUT, List.of(program, "info"), Map.of())
+                                .exitCode()
+                        == 0;
     }
 
     /** Returns the name of the image under test, and fails if the engine does not have it. */

@@ -7,9 +7,14 @@ package dev.nightjar.verify.deploy;
 import static dev.nightjar.verify.deploy.DeployFiles.objects;
 import static dev.nightjar.verify.deploy.DeployFiles.string;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 
 import com.google.gson.Gson;
+import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.Commands;
+import dev.nightjar.verify.driver.ServerHttp;
+import dev.nightjar.verify.driver.ServerKind;
+import dev.nightjar.verify.driver.ServerUnderTest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,10 +27,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * Checks the alert rules and the dashboard with promtool. {@link ComposeTest} compares them with the metrics of a
- * running cluster.
- */
+/** Checks the alert rules and the dashboard with promtool, and against the metrics of a running cluster. */
 @Tag("operations")
 class MonitoringTest {
     @Test
@@ -99,6 +101,35 @@ class MonitoringTest {
                 "{{instance}} {{peer}}");
 
         assertThat(query.missingFrom(exposition)).containsExactly("code=Lost", "bytes", "type", "peer");
+    }
+
+    @Test
+    void alerts_and_dashboard_use_only_exported_metrics_and_labels(@TempDir Path directory) {
+        try (ServerUnderTest member = ServerKind.CLUSTER.newServer(directory, List.of())) {
+            member.start();
+            // Some series appear only during an alarm, or after the first request or ping to a peer has been recorded.
+            post(member, "/v3/kv/put", "{\"key\":\"a2V5\"}");
+            post(member, "/v3/maintenance/alarm", "{\"action\":\"ACTIVATE\",\"memberID\":1,\"alarm\":\"NOSPACE\"}");
+
+            assertThatCode(() -> Await.until(
+                            "all series are exported",
+                            Duration.ofMinutes(1),
+                            () -> missingSeries(member).isEmpty()))
+                    .as(() -> "missing: " + missingSeries(member))
+                    .doesNotThrowAnyException();
+        }
+    }
+
+    private static void post(ServerUnderTest member, String path, String body) {
+        assertThat(ServerHttp.send(member.endpoint(), "POST", path, body).statusCode())
+                .isEqualTo(200);
+    }
+
+    private static List<String> missingSeries(ServerUnderTest member) {
+        String exposition = ServerHttp.get(member, "/metrics").body();
+        return Stream.concat(Query.ofAlerts().stream(), Query.ofDashboard().stream())
+                .flatMap(query -> query.missingFrom(exposition).stream())
+                .toList();
     }
 
     private static String promtool(String... arguments) {

@@ -3,9 +3,8 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * Tests the {@code Dockerfile} and the files in {@code packaging/deploy/} without a container engine.
- * {@link dev.nightjar.verify.deploy.Container} runs a member's declared command line and environment as a local
- * process.
+ * Tests the {@code Dockerfile} and the files in {@code packaging/deploy/}. The suite {@code containers} runs them in
+ * a {@link dev.nightjar.verify.deploy.ContainerEngine} and on Kubernetes.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.verify.deploy;
