@@ -3,7 +3,7 @@
 FROM eclipse-temurin:25-jdk-noble AS etcd-tools
 # hadolint ignore=DL3008
 RUN apt-get update \
-    && apt-get install --yes --no-install-recommends curl \
+    && apt-get install --yes --no-install-recommends golang-go \
     && rm -rf /var/lib/apt/lists/*
 # The image has the version of etcdctl and etcdutl that the tests use.
 COPY packaging/etcd-tools tests/verify/clients/peers/go.mod tests/verify/clients/peers/go.sum /src/
