@@ -191,9 +191,9 @@ final class ServerProcess {
             if (config.cluster().isAuto()) {
                 LOG.warn("this process stays idle until it is stopped, because a restart would join the cluster again");
                 // Not on this thread, which belongs to the server.
-                Thread.ofPlatform()
-                        .name("nightjar-close")
-                        .start(Objects.requireNonNull(running.get()).close()::getAsBoolean);
+                Thread.ofPlatform().name("nightjar-close").start(() -> {
+                    var _ = Objects.requireNonNull(running.get()).close().getAsBoolean();
+                });
                 return;
             }
             LOG.warn("data-dir used by this member must be removed");

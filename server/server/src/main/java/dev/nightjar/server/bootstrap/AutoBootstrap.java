@@ -41,6 +41,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -108,7 +109,7 @@ public final class AutoBootstrap implements AutoCloseable {
                 if (bootstrap != null) {
                     return bootstrap;
                 }
-                Thread.sleep(RETRY_DELAY);
+                LockSupport.parkNanos(RETRY_DELAY.toNanos()); // an interrupt ends the next probe
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
