@@ -1,18 +1,49 @@
 # A three-member cluster without TLS or authentication. Clients in the same namespace connect to http://nightjar:2379.
 # Set the image before you apply this file. See docs/operating/deployment.md.
-apiVersion: v1
-kind: Service
+# Generated from the Helm chart: ./generate >nightjar.yaml
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
 metadata:
   name: nightjar
   labels:
     app.kubernetes.io/name: nightjar
 spec:
-  selector:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: nightjar
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        - port: 2379
+        - port: 2380
+      from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: nightjar
+    - ports:
+        - port: 2379
+      from:
+        - podSelector:
+            matchLabels:
+              nightjar-client: "true"
+    - ports:
+        - port: 2381
+    - from:
+      - podSelector: {}
+      ports:
+      - port: 2379
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: nightjar
+  labels:
     app.kubernetes.io/name: nightjar
-  ports:
-    - name: client
-      port: 2379
-      targetPort: client
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: nightjar
 ---
 # Gives each member a DNS name that does not change with the IP address of its pod.
 apiVersion: v1
@@ -20,6 +51,7 @@ kind: Service
 metadata:
   name: nightjar-members
   labels:
+    app.kubernetes.io/component: members
     app.kubernetes.io/name: nightjar
 spec:
   clusterIP: None
@@ -37,6 +69,21 @@ spec:
       port: 2381
       targetPort: metrics
 ---
+apiVersion: v1
+kind: Service
+metadata:
+  name: nightjar
+  labels:
+    app.kubernetes.io/name: nightjar
+spec:
+  type: ClusterIP
+  selector:
+    app.kubernetes.io/name: nightjar
+  ports:
+    - name: client
+      port: 2379
+      targetPort: client
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -45,8 +92,8 @@ metadata:
     app.kubernetes.io/name: nightjar
 spec:
   serviceName: nightjar-members
-  replicas: 3 # must match --initial-cluster; scaling does not change the Raft membership
-  podManagementPolicy: Parallel # no member is ready until two are running
+  replicas: 3
+  podManagementPolicy: Parallel # no member becomes ready alone
   minReadySeconds: 10
   selector:
     matchLabels:
@@ -55,28 +102,44 @@ spec:
     metadata:
       labels:
         app.kubernetes.io/name: nightjar
+      annotations:
+        force-new-cluster: "false"
     spec:
       enableServiceLinks: false # the server would read variables such as NIGHTJAR_PORT as unknown settings
       automountServiceAccountToken: false
-      terminationGracePeriodSeconds: 40 # 7 s of draining, 20 s of --backup-shutdown-timeout, and closing the store
       securityContext:
+        fsGroup: 2379
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 2379
         runAsNonRoot: true
         runAsUser: 2379
-        runAsGroup: 2379
-        fsGroup: 2379
-        fsGroupChangePolicy: OnRootMismatch # keeps the data files owner-only
         seccompProfile:
           type: RuntimeDefault
+      terminationGracePeriodSeconds: 40
       affinity:
         podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution: # needs three nodes
-            - topologyKey: kubernetes.io/hostname
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
               labelSelector:
                 matchLabels:
                   app.kubernetes.io/name: nightjar
+              topologyKey: topology.kubernetes.io/zone
+            weight: 50
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/name: nightjar
+            topologyKey: kubernetes.io/hostname
       containers:
         - name: nightjar
           image: nightjar:local
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
           command:
             - nightjar
             - --name=$(POD_NAME)
@@ -84,12 +147,11 @@ spec:
             - --listen-client-urls=http://0.0.0.0:2379
             - --listen-peer-urls=http://0.0.0.0:2380
             - --listen-metrics-urls=http://0.0.0.0:2381
-            - --advertise-client-urls=http://$(POD_NAME).$(DOMAIN):2379
-            - --initial-advertise-peer-urls=http://$(POD_NAME).$(DOMAIN):2380
-            - --initial-cluster=nightjar-0=http://nightjar-0.$(DOMAIN):2380,nightjar-1=http://nightjar-1.$(DOMAIN):2380,nightjar-2=http://nightjar-2.$(DOMAIN):2380
+            - --advertise-client-urls=http://$(POD_NAME).nightjar-members.$(POD_NAMESPACE).svc:2379
+            - --initial-advertise-peer-urls=http://$(POD_NAME).nightjar-members.$(POD_NAMESPACE).svc:2380
+            - --initial-cluster=nightjar-0=http://nightjar-0.nightjar-members.$(POD_NAMESPACE).svc:2380,nightjar-1=http://nightjar-1.nightjar-members.$(POD_NAMESPACE).svc:2380,nightjar-2=http://nightjar-2.nightjar-members.$(POD_NAMESPACE).svc:2380
+            - --auto-compaction-mode=periodic
             - --auto-compaction-retention=1h
-            # For a continuous backup, give the pods AWS credentials and add:
-            # - --backup-url=s3://bucket/prefix
           env:
             - name: POD_NAME
               valueFrom:
@@ -99,13 +161,22 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
-            - name: DOMAIN
-              value: nightjar-members.$(POD_NAMESPACE).svc
+            - name: ETCD_INITIAL_CLUSTER_STATE # unlike a flag, this yields to NIGHTJAR_INITIAL_CLUSTER_STATE
+              value: auto
+            - name: ETCD_FORCE_NEW_CLUSTER # from an annotation, so that it applies to one pod and ends with it
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.annotations['force-new-cluster']
           envFrom:
-            # Further NIGHTJAR_* settings. Unlike a change to this template, a change there does not restart any pod.
-            - configMapRef:
-                name: nightjar
-                optional: true
+          - configMapRef:
+              name: nightjar
+              optional: true
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 250m
+              memory: 1Gi
           ports:
             - name: client
               containerPort: 2379
@@ -113,39 +184,27 @@ spec:
               containerPort: 2380
             - name: metrics
               containerPort: 2381
-          # Only readiness depends on the other members, because a restart does not restore a lost quorum.
-          startupProbe:
-            httpGet:
-              path: /livez
-              port: metrics
-            periodSeconds: 2
-            timeoutSeconds: 2
-            failureThreshold: 300 # ten minutes, to rebuild the index of a large store
           livenessProbe:
             httpGet:
               path: /livez
               port: metrics
+            failureThreshold: 8
             periodSeconds: 10
             timeoutSeconds: 10
-            failureThreshold: 8
           readinessProbe:
             httpGet:
               path: /readyz
               port: metrics
+            failureThreshold: 3
             periodSeconds: 5
             timeoutSeconds: 5
-            failureThreshold: 3
-          resources:
-            requests:
-              cpu: "1"
-              memory: 1Gi
-            limits: # no CPU limit, because throttling delays heartbeats
-              memory: 1Gi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
+          startupProbe:
+            httpGet:
+              path: /livez
+              port: metrics
+            failureThreshold: 300
+            periodSeconds: 2
+            timeoutSeconds: 2
           volumeMounts:
             - name: data
               mountPath: /var/lib/nightjar
@@ -155,48 +214,13 @@ spec:
         - name: tmp
           emptyDir: {}
   volumeClaimTemplates:
-    - metadata:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
         name: data
       spec:
-        accessModes: [ReadWriteOnce]
+        accessModes:
+        - ReadWriteOnce
         resources:
           requests:
             storage: 8Gi
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: nightjar
-  labels:
-    app.kubernetes.io/name: nightjar
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels:
-      app.kubernetes.io/name: nightjar
----
-# Access to the client port or the peer port allows changing all data.
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata:
-  name: nightjar
-  labels:
-    app.kubernetes.io/name: nightjar
-spec:
-  podSelector:
-    matchLabels:
-      app.kubernetes.io/name: nightjar
-  policyTypes: [Ingress]
-  ingress:
-    - ports:
-        - port: client
-      from:
-        - podSelector: {} # all pods of this namespace
-    - ports:
-        - port: peer
-      from:
-        - podSelector:
-            matchLabels:
-              app.kubernetes.io/name: nightjar
-    - ports:
-        - port: metrics

@@ -40,7 +40,7 @@ class MonitoringTest {
     void each_alert_fires_for_its_fault_and_is_silent_otherwise() {
         List<String> tested =
                 objects(
-                                DeployFiles.yaml("packaging/deploy/prometheus/alerts.test.yaml")
+                                DeployFiles.yaml("packaging/deploy/helm/monitoring/alerts.test.yaml")
                                         .getFirst(),
                                 "tests")
                         .stream()
@@ -135,6 +135,7 @@ class MonitoringTest {
     private static String promtool(String... arguments) {
         List<String> command =
                 Stream.concat(Stream.of("promtool"), Stream.of(arguments)).toList();
-        return Commands.run(DeployFiles.ROOT.resolve("packaging/deploy/prometheus"), Duration.ofMinutes(2), command);
+        return Commands.run(
+                DeployFiles.ROOT.resolve("packaging/deploy/helm/monitoring"), Duration.ofMinutes(2), command);
     }
 }

@@ -50,7 +50,7 @@ record Query(String name, String expression, String template) {
 
     static List<JsonObject> alertRules() {
         return objects(
-                        DeployFiles.yaml("packaging/deploy/prometheus/alerts.yaml")
+                        DeployFiles.yaml("packaging/deploy/helm/monitoring/alerts.yaml")
                                 .getFirst(),
                         "groups")
                 .stream()
@@ -69,7 +69,8 @@ record Query(String name, String expression, String template) {
     static List<Query> ofDashboard() {
         List<Query> queries = new ArrayList<>();
         for (JsonObject panel : objects(
-                JsonParser.parseString(DeployFiles.text("packaging/deploy/grafana/dashboard.json")), "panels")) {
+                JsonParser.parseString(DeployFiles.text("packaging/deploy/helm/monitoring/dashboard.json")),
+                "panels")) {
             if (!string(panel, "type").equals("row")) {
                 for (JsonObject target : objects(panel, "targets")) {
                     queries.add(new Query(

@@ -1,0 +1,20 @@
+# shellcheck shell=sh
+# The start of each hook's script. A Secret may be missing, because the upgrade that creates it has not happened yet.
+set -eu
+
+ctl() { # ctl ENDPOINT ARGUMENT...
+  (
+    export ETCDCTL_ENDPOINTS="$1"
+    shift
+    if [ -f /etc/nightjar/root/password ]; then
+      ETCDCTL_PASSWORD=$(cat /etc/nightjar/root/password)
+      export ETCDCTL_USER=root ETCDCTL_PASSWORD
+    fi
+    case $ETCDCTL_ENDPOINTS in https:*)
+      if [ -f "$CA_FILE" ]; then export ETCDCTL_CACERT="$CA_FILE"; fi
+      if [ -f "$KEY_FILE" ]; then export ETCDCTL_CERT="$CERT_FILE" ETCDCTL_KEY="$KEY_FILE"; fi
+      ;;
+    esac
+    exec etcdctl --dial-timeout=5s "$@"
+  )
+}

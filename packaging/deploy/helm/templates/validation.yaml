@@ -1,0 +1,57 @@
+{{- /* Rejects combinations of values that cannot work or would have no effect. */}}
+{{- $client := .Values.auth.client }}
+{{- $peer := .Values.auth.peer }}
+
+{{- if and (or $client.secureTransport $client.enableAuthentication) (eq (include "nightjar.clientScheme" .) "http") }}
+{{- fail "client TLS needs auth.client.existingSecret or auth.client.certManager.enabled" }}
+{{- end }}
+{{- if and (or $client.certManager.issuerRef $client.certManager.extraDnsNames) (not $client.certManager.enabled) }}
+{{- fail "issuerRef and extraDnsNames need auth.client.certManager.enabled" }}
+{{- end }}
+{{- range $use, $tls := pick .Values.auth "client" "peer" }}
+{{- if and $tls.existingSecret $tls.certManager.enabled }}
+{{- fail (printf "auth.%s takes either existingSecret or certManager" $use) }}
+{{- end }}
+{{- if and (not $tls.existingSecret) (without (list $tls.certFilename $tls.certKeyFilename $tls.caFilename) "tls.crt" "tls.key" "ca.crt" "") }}
+{{- fail (printf "other file names need auth.%s.existingSecret" $use) }}
+{{- end }}
+{{- end }}
+{{- if eq (include "nightjar.clientSecret" .) (include "nightjar.peerSecret" .) }}
+{{- fail "auth.client and auth.peer need different Secrets, because a peer certificate gives full access to the data" }}
+{{- end }}
+{{- if and (not $peer.secureTransport)
+  (or (include "nightjar.authentication" .) $client.enableAuthentication $peer.existingSecret $peer.certManager.enabled) }}
+{{- fail "a root password, client certificates and peer certificates need auth.peer.secureTransport" }}
+{{- end }}
+{{- if and .Values.auth.rbac.rootPassword .Values.auth.rbac.existingSecret }}
+{{- fail "auth.rbac takes either rootPassword or existingSecret" }}
+{{- end }}
+
+{{- with .Values.backup }}
+{{- if and (not .url) (or .existingSecret .encryptionKeySecret (eq .restore "always")) }}
+{{- fail "the backup needs backup.url" }}
+{{- end }}
+{{- end }}
+{{- if and (eq .Values.autoCompactionMode "revision") (regexMatch "[hms]" (toString .Values.autoCompactionRetention)) }}
+{{- fail "autoCompactionMode=revision needs a number of revisions in autoCompactionRetention" }}
+{{- end }}
+{{- if and .Values.metrics.prometheusRule.enabled (not .Values.metrics.serviceMonitor.enabled) }}
+{{- fail "the alerts need metrics.serviceMonitor.enabled" }}
+{{- end }}
+
+{{- $flags := print (include "nightjar.flags" (list . "voter")) "\n--initial-cluster-state\n--force-new-cluster" }}
+{{- range .Values.extraEnvVars }}
+{{- $flag := regexReplaceAll "^(ETCD|NIGHTJAR)_" .name "--" | lower | replace "_" "-" }}
+{{- if regexMatch (printf "(?m)^%s(=|$)" (regexQuoteMeta $flag)) $flags }}
+{{- fail (printf "extraEnvVars cannot set %s, because the chart sets %s" .name $flag) }}
+{{- end }}
+{{- end }}
+{{- if hasKey .Values.podAnnotations "force-new-cluster" }}
+{{- fail "force-new-cluster in podAnnotations would split the cluster; annotate one pod instead" }}
+{{- end }}
+
+{{- with (lookup "v1" "ConfigMap" .Release.Namespace (print (include "nightjar.fullname" .) "-cluster")).data }}
+{{- if not (hasPrefix (splitList "," .MEMBERS | first) (include "nightjar.initialCluster" $)) }}
+{{- fail "auth.peer.secureTransport and clusterDomain cannot change, because the members store their peer URLs" }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,193 @@
+# The names follow Bitnami's etcd chart. values.schema.json rejects names that are not listed here.
+
+# The number of voters. Change it with Helm, not with kubectl scale, which does not remove members.
+replicaCount: 3
+
+image:
+  registry: ""
+  repository: nightjar
+  tag: local
+  digest: "" # takes precedence over the tag
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# imageRegistry, imagePullSecrets, defaultStorageClass and storageClass are used.
+global: {}
+
+# These three are part of the members' addresses, and cannot change after the installation.
+nameOverride: ""
+fullnameOverride: ""
+clusterDomain: cluster.local
+
+auth:
+  # Any of create, rootPassword and existingSecret enables authentication. Once it is enabled, these values neither
+  # disable it nor change the password.
+  rbac:
+    create: false # generates a password if none is given
+    rootPassword: ""
+    existingSecret: ""
+    existingSecretPasswordKey: etcd-root-password
+  # Either existingSecret or certManager enables TLS for clients.
+  client:
+    secureTransport: false # fails unless one of them is set
+    enableAuthentication: false # requires client certificates, issued by the CA in caFilename
+    # The certificate must be valid for the Services and for *.FULLNAME-headless.NAMESPACE.svc.CLUSTER_DOMAIN. With
+    # enableAuthentication, the chart's hooks also use it as their client certificate.
+    existingSecret: ""
+    certFilename: tls.crt
+    certKeyFilename: tls.key
+    caFilename: ca.crt # empty for a public CA
+    certManager:
+      enabled: false
+      issuerRef: {} # such as {kind: ClusterIssuer, name: internal}; by default, a CA of this release
+      extraDnsNames: []
+  # Mutual TLS between members. Without existingSecret or certManager, Helm generates a certificate for ten years.
+  peer:
+    secureTransport: true # cannot change after the installation
+    # The certificate must be valid for *.FULLNAME-headless.NAMESPACE.svc.CLUSTER_DOMAIN, as a server and as a client.
+    # Use a CA that issues nothing else: any of its certificates with that name has full access to the data.
+    existingSecret: ""
+    certFilename: tls.crt
+    certKeyFilename: tls.key
+    caFilename: ca.crt
+    certManager:
+      enabled: false # with a CA that is only for the members of this release
+
+autoCompactionMode: periodic
+autoCompactionRetention: 1h
+logLevel: info
+
+backup:
+  url: "" # enables the continuous backup, such as s3://bucket/prefix
+  existingSecret: "" # environment variables, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
+  encryptionKeySecret: "" # a Secret with the key backup.key
+  interval: 5s
+  retention: 7d
+  restore: if-exists # when all voters are empty: never, if-exists or always
+
+# Kubernetes does not allow changing these after the installation.
+persistence:
+  enabled: true # otherwise a member loses its data with its pod
+  storageClass: "" # "-" selects volumes without a class
+  accessModes: [ReadWriteOnce]
+  size: 8Gi
+  annotations: {}
+  selector: {}
+
+resources:
+  requests:
+    cpu: 250m
+    memory: 1Gi
+  limits: # no CPU limit, because throttling delays heartbeats
+    memory: 1Gi
+
+# Members that serve clients but do not vote, behind the Service FULLNAME-replica. They share the voters' other values.
+readReplicas:
+  replicaCount: 0
+  resources: {} # by default, those of the voters
+  persistence:
+    enabled: true # false turns it off for the replicas only
+
+service:
+  type: ClusterIP
+  ports:
+    client: 2379
+  annotations: {}
+
+pdb:
+  create: true
+  maxUnavailable: 1
+  minAvailable: "" # takes precedence
+
+networkPolicy:
+  enabled: false
+  allowExternal: false # admits all clients, not only this namespace's pods with the label FULLNAME-client=true
+  extraIngress: []
+
+metrics:
+  enabled: false # adds prometheus.io annotations to the pods; port 2381 serves metrics in any case
+  serviceMonitor:
+    enabled: false
+    interval: 15s
+    labels: {}
+  prometheusRule:
+    enabled: false # needs the ServiceMonitor
+    additionalLabels: {}
+  dashboard:
+    enabled: false # a ConfigMap for Grafana's sidecar; one shows all clusters
+    labels:
+      grafana_dashboard: "1"
+
+# soft prefers a node for each voter, and hard requires it. Both prefer different zones.
+podAntiAffinityPreset: soft
+affinity: {} # a podAntiAffinity here replaces the preset
+topologySpreadConstraints: []
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+
+serviceAccount:
+  create: false
+  name: ""
+  annotations: {}
+
+podSecurityContext:
+  enabled: true
+  runAsNonRoot: true
+  runAsUser: 2379
+  runAsGroup: 2379
+  fsGroup: 2379
+  fsGroupChangePolicy: OnRootMismatch # keeps the data files owner-only
+  seccompProfile:
+    type: RuntimeDefault
+containerSecurityContext:
+  enabled: true
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
+
+# Only readiness depends on the other members, because a restart does not restore a lost quorum.
+startupProbe:
+  enabled: true
+  periodSeconds: 2
+  timeoutSeconds: 2
+  failureThreshold: 300 # ten minutes, to rebuild the index of a large store
+livenessProbe:
+  enabled: true
+  periodSeconds: 10
+  timeoutSeconds: 10
+  failureThreshold: 8
+readinessProbe:
+  enabled: true
+  periodSeconds: 5
+  timeoutSeconds: 5
+  failureThreshold: 3
+minReadySeconds: 10
+terminationGracePeriodSeconds: 40 # 7 s of draining, 20 s for the last upload of the backup, and closing the store
+
+# Any other server setting, such as {name: ETCD_QUOTA_BACKEND_BYTES, value: "4294967296"}.
+extraEnvVars: []
+extraEnvVarsCM: ""
+extraEnvVarsSecret: ""
+extraVolumes: []
+extraVolumeMounts: []
+initContainers: []
+commonLabels: {}
+podLabels: {}
+podAnnotations: {}
+
+# The Job that removes surplus members. The pod of helm test shares these values.
+preUpgradeJob:
+  podLabels: {}
+  podAnnotations: {}
+  resources:
+    requests:
+      cpu: 10m
+      memory: 64Mi
+    limits:
+      memory: 128Mi
+
+# Only for generating the project's plain manifest, which must work in any namespace and keep the selector and the
+# members' addresses of release 0.3.0.
+plainManifest: false
