@@ -37,10 +37,14 @@ final class DeployFiles {
 
     /** Returns the documents of a YAML file, with anchors and merge keys resolved. */
     static List<JsonObject> yaml(String path) {
+        return parse(text(path));
+    }
+
+    static List<JsonObject> parse(String yaml) {
         Load load = new Load(LoadSettings.builder().setSchema(new CoreSchema()).build());
         Gson gson = new Gson();
         List<JsonObject> documents = new ArrayList<>();
-        for (Object document : load.loadAllFromString(text(path))) {
+        for (Object document : load.loadAllFromString(yaml)) {
             documents.add(gson.toJsonTree(document).getAsJsonObject());
         }
         return documents;

@@ -23,10 +23,8 @@ import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Locale;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -58,8 +56,6 @@ class KubeApiServerTest {
     /** Counts the consistent lists of ConfigMaps that did not fall back to reading the storage. */
     private static final Pattern CACHE_READS = Pattern.compile(
             "apiserver_watch_cache_consistent_read_total\\{fallback=\"false\",[^}]*resource=\"configmaps\",success=\"true\"} (\\d+)");
-
-    private static final Pattern MANIFEST_TYPE = Pattern.compile("(?m)^apiVersion: (\\S+)\\Rkind: (\\w+)");
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
     static Path directory;
@@ -288,39 +284,12 @@ class KubeApiServerTest {
         }
     }
 
-    /** Pod Security admission enforces its level only on pods. It reports violations in pod templates as warnings. */
-    @Test
-    void shipped_manifests_pass_strict_validation_at_the_restricted_security_level() throws IOException {
-        List<String> manifests = manifests();
-
-        assertThat(manifests).anyMatch(manifest -> manifest.contains("kind: StatefulSet"));
-        for (String manifest : manifests) {
-            HttpResponse<String> response = submit(manifest);
-            assertThat(response.statusCode()).as(response.body()).isEqualTo(201);
-            assertThat(response.headers().allValues("Warning")).as(manifest).isEmpty();
-        }
-    }
-
-    @Test
-    void manifest_validation_detects_unknown_fields_and_privileged_pods() throws IOException {
-        String manifest = manifests().stream()
-                .filter(text -> text.contains("kind: StatefulSet"))
-                .findFirst()
-                .orElseThrow();
-
-        assertThat(submit(manifest.replace("replicas:", "replica:")).body()).contains("unknown field");
-        assertThat(submit(manifest.replace("runAsNonRoot: true", "runAsNonRoot: false"))
-                        .headers()
-                        .allValues("Warning"))
-                .anyMatch(warning -> warning.contains("would violate PodSecurity"));
-    }
-
     /** The browser has no client certificate, so it reads copies of the stored values from another server. */
     @Test
     void console_shows_stored_objects_with_the_fields_that_the_api_returns(@TempDir Path files) throws Exception {
         JsonObject responses = new JsonObject();
         for (String manifest : documents(ToolCache.clients().resolve("console/kube-apiserver.yaml"))) {
-            HttpResponse<String> response = submit(manifest);
+            HttpResponse<String> response = kube.submit(namespace, manifest);
             assertThat(response.statusCode()).as(response.body()).isEqualTo(201);
             KubeObject object = KubeObject.parse(response.body());
             responses.add(object.text("kind"), object.json());
@@ -339,28 +308,7 @@ class KubeApiServerTest {
         }
     }
 
-    /** Returns the YAML documents in {@code packaging/deploy/kubernetes}. */
-    private static List<String> manifests() throws IOException {
-        List<String> documents = new ArrayList<>();
-        try (var files =
-                Files.newDirectoryStream(ToolCache.module().resolve("../../packaging/deploy/kubernetes"), "*.yaml")) {
-            for (Path file : files) {
-                documents.addAll(documents(file));
-            }
-        }
-        return documents;
-    }
-
     private static List<String> documents(Path file) throws IOException {
         return List.of(Files.readString(file).split("(?m)^---$", -1));
-    }
-
-    private HttpResponse<String> submit(String manifest) {
-        Matcher type = MANIFEST_TYPE.matcher(manifest);
-        assertThat(type.find()).as("apiVersion and kind in %s", manifest).isTrue();
-        String api = (type.group(1).equals("v1") ? "/api/" : "/apis/") + type.group(1);
-        String resource = type.group(2).toLowerCase(Locale.ROOT).replaceFirst("y$", "ie") + "s";
-        return kube.send(
-                "POST", "%s/namespaces/%s/%s?fieldValidation=Strict".formatted(api, namespace, resource), manifest);
     }
 }

@@ -18,8 +18,11 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.time.Duration;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLException;
 
@@ -34,6 +37,8 @@ final class KubeClient implements AutoCloseable {
             this(type, object.name(), object.version());
         }
     }
+
+    private static final Pattern MANIFEST_TYPE = Pattern.compile("(?m)^apiVersion: (\\S+)\\Rkind: (\\w+)");
 
     private final String baseUrl;
     private final HttpClient http;
@@ -124,6 +129,15 @@ final class KubeClient implements AutoCloseable {
             Thread.currentThread().interrupt();
             throw new AssertionError("interrupted during " + request, e);
         }
+    }
+
+    /** Creates an object from YAML, with strict field validation. */
+    HttpResponse<String> submit(String namespace, String manifest) {
+        Matcher type = MANIFEST_TYPE.matcher(manifest);
+        assertThat(type.find()).as("apiVersion and kind in %s", manifest).isTrue();
+        String api = (type.group(1).equals("v1") ? "/api/" : "/apis/") + type.group(1);
+        String resource = type.group(2).toLowerCase(Locale.ROOT).replaceFirst("y$", "ie") + "s";
+        return send("POST", "%s/namespaces/%s/%s?fieldValidation=Strict".formatted(api, namespace, resource), manifest);
     }
 
     @Override

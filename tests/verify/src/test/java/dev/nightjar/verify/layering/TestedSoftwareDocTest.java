@@ -21,6 +21,7 @@ class TestedSoftwareDocTest {
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
         kube-apiserver | tests/verify/clients/kubernetes/conda-packages.txt | kubernetes-server=
+        Helm           | tests/verify/clients/helm/conda-packages.txt       | kubernetes-helm=
         Patroni        | tests/verify/clients/patroni/requirements.txt      | patroni==
         Apache Seata   | pom.xml                                            | <seata.version>
         etcdctl        | tests/verify/clients/peers/go.mod                  | etcdctl/v3 v
