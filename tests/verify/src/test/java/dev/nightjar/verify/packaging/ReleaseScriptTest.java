@@ -62,6 +62,18 @@ class ReleaseScriptTest {
     }
 
     @Test
+    void tag_must_name_the_version() throws IOException {
+        commit("1.2.3", CHANGELOG);
+
+        assertThat(shell("bash packaging/release --tag=v1.2.3").output()).isEqualTo("accepted\n");
+        for (String tag : List.of("1.2.3", "v1.2", "v1.2.30", "v1.2.3-rc.1")) {
+            Commands.Result result = shell("bash packaging/release --tag=" + tag);
+            assertThat(result.exitCode()).isEqualTo(1);
+            assertThat(result.errors()).contains("the tag is " + tag);
+        }
+    }
+
+    @Test
     void snapshot_version_is_refused() throws IOException {
         commit("1.2.3-SNAPSHOT", CHANGELOG.replace("1.2.3", "1.2.3-SNAPSHOT"));
 
