@@ -6,8 +6,8 @@ ctl() { # ctl ENDPOINT ARGUMENT...
   (
     export ETCDCTL_ENDPOINTS="$1"
     shift
-    if [ -f /etc/nightjar/root/password ]; then
-      ETCDCTL_PASSWORD=$(cat /etc/nightjar/root/password)
+    if [ -f /etc/nightjar/auth/password ]; then
+      ETCDCTL_PASSWORD=$(cat /etc/nightjar/auth/password)
       export ETCDCTL_USER=root ETCDCTL_PASSWORD
     fi
     case $ETCDCTL_ENDPOINTS in https:*)

@@ -39,7 +39,7 @@
 --client-cert-auth
 {{- end }}
 {{- if include "nightjar.authentication" $root }}
---root-password-file=/etc/nightjar/root/password
+--root-password-file=/etc/nightjar/auth/password
 {{- end }}
 {{- if eq (last .) "replica" }}
 --read-replica

@@ -70,7 +70,7 @@ containers:
       - name: client
         mountPath: /etc/nightjar/client
       - name: root
-        mountPath: /etc/nightjar/root
+        mountPath: /etc/nightjar/auth
 volumes:
   - name: client
     secret:

@@ -22,7 +22,7 @@
 {{- $_ := set $secrets "client" (include "nightjar.clientSecret" $root) }}
 {{- end }}
 {{- if include "nightjar.authentication" $root }}
-{{- $_ := set $secrets "root" (include "nightjar.rootSecret" $root) }}
+{{- $_ := set $secrets "auth" (include "nightjar.rootSecret" $root) }}
 {{- end }}
 {{- if and $voter $values.backup.encryptionKeySecret }}
 {{- $_ := set $secrets "backup" (tpl $values.backup.encryptionKeySecret $root) }}
@@ -133,7 +133,7 @@ spec:
         - name: {{ $directory }}-secret
           secret:
             secretName: {{ $secret }}
-            {{- if eq $directory "root" }}
+            {{- if eq $directory "auth" }}
             items:
               - key: {{ quote $values.auth.rbac.existingSecretPasswordKey }}
                 path: password

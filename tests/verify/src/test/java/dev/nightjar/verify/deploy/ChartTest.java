@@ -79,7 +79,7 @@ class ChartTest {
         assertThat(ofKind(objects, "StatefulSet"))
                 .hasSize(2)
                 .allSatisfy(members ->
-                        assertThat(command(members)).contains("--root-password-file=/etc/nightjar/root/password"));
+                        assertThat(command(members)).contains("--root-password-file=/etc/nightjar/auth/password"));
     }
 
     @Test

@@ -60,7 +60,7 @@ class KubernetesTest {
         install(values);
         namespace.awaitRollout("nightjar-replica", 1);
         String secrets = generatedSecrets();
-        String password = namespace.exec("nightjar-0", "cat /etc/nightjar/root/password");
+        String password = namespace.exec("nightjar-0", "cat /etc/nightjar/auth/password");
         Workload workload = new Workload(namespace, "workload", TLS + " ETCDCTL_USER=root:" + password);
         check(workload, 3);
         namespace.helm("test", "--logs");
