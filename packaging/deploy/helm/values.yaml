@@ -31,8 +31,8 @@ auth:
   client:
     secureTransport: false # fails unless one of them is set
     enableAuthentication: false # requires client certificates, issued by the CA in caFilename
-    # The certificate must be valid for the Services and for *.FULLNAME-headless.NAMESPACE.svc.CLUSTER_DOMAIN. With
-    # enableAuthentication, the chart's hooks also use it as their client certificate.
+    # The certificate must be valid for the Services and for *.FULLNAME-headless.NAMESPACE.svc.CLUSTER_DOMAIN. The
+    # chart's hooks also use it as their client certificate.
     existingSecret: ""
     certFilename: tls.crt
     certKeyFilename: tls.key

@@ -54,4 +54,13 @@
 {{- if not (hasPrefix (splitList "," .MEMBERS | first) (include "nightjar.initialCluster" $)) }}
 {{- fail "auth.peer.secureTransport and clusterDomain cannot change, because the members store their peer URLs" }}
 {{- end }}
+{{- else }}
+{{- /* An alias changes the chart's name, so other copies of the chart in this release do not match. */}}
+{{- range (lookup "v1" "ConfigMap" .Release.Namespace "").items }}
+{{- if and (dig "data" "MEMBERS" "" .)
+  (eq (dig "labels" "app.kubernetes.io/instance" "" .metadata) $.Release.Name)
+  (regexMatch (printf "^%s-[0-9]+[.]" $.Chart.Name) (dig "labels" "helm.sh/chart" "" .metadata)) }}
+{{- fail "nameOverride and fullnameOverride cannot change: the new name would start an empty cluster" }}
+{{- end }}
+{{- end }}
 {{- end }}

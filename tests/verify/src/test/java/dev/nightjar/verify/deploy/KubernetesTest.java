@@ -143,6 +143,9 @@ class KubernetesTest {
         Workload workload = new Workload(namespace, "workload", PLAINTEXT);
         check(workload, 3);
 
+        assertThatThrownBy(() -> upgrade("fullnameOverride=other"))
+                .hasMessageContaining("would start an empty cluster");
+
         // The survivor is the leader, because a follower may lack the last writes.
         String survivor = voters(workload).stream()
                 .filter(voter -> voter.contains(" nightjar-1,"))
