@@ -97,6 +97,12 @@ final class ImageSwap {
         if (!found.isEmpty()) {
             throw dataElsewhere(dataDir, found);
         }
+        List<Path> unreadable = volumes.cover(dataDir) ? List.of() : volumes.findUnreadableDirectories();
+        if (!unreadable.isEmpty()) {
+            throw refusal("the data directory " + dataDir
+                    + " is empty and on no volume, and this user cannot look for data in " + unreadable
+                    + ": set --data-dir or ETCD_DATA_DIR to an absolute path");
+        }
     }
 
     private boolean isOtherMember(Path other, Path dataDir) {

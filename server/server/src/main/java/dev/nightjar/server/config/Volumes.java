@@ -53,6 +53,15 @@ final class Volumes {
                 .toList();
     }
 
+    /** Returns the directories that cannot be searched for data. */
+    List<Path> findUnreadableDirectories() {
+        return mounts.stream()
+                .flatMap(mount -> entries(mount).stream())
+                .filter(entry ->
+                        Files.isDirectory(entry) && !Files.isExecutable(entry) && !entry.endsWith("lost+found"))
+                .toList();
+    }
+
     /** Returns whether this is a data directory of etcd or Nightjar, which may belong to another user. */
     static boolean hasData(Path directory) {
         Path member = directory.resolve("member");

@@ -105,9 +105,9 @@ class ImageSwapTest {
     @Test
     void working_directory_of_the_deployment_is_kept() throws Exception {
         mount("/data", "");
-        workingDirectory = "/work";
+        workingDirectory = "/app";
 
-        assertThat(start("data")).isEqualTo(path("/work/data"));
+        assertThat(start("data")).isEqualTo(path("/app/data"));
     }
 
     @Test

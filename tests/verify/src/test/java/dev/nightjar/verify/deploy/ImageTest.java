@@ -120,6 +120,13 @@ class ImageTest {
     }
 
     @Test
+    void swap_is_refused_if_its_user_cannot_look_for_the_data() {
+        writeWithEtcd(volume("/etcd"), "--data-dir=/etcd/data");
+
+        assertThat(refusal(volume("/etcd") + " --user=2379")).contains("cannot look for data in [/etcd/data]");
+    }
+
+    @Test
     void root_password_of_bitnami_gives_no_open_server() {
         assertThat(refusal("--env=ETCD_ROOT_PASSWORD=hunter2"))
                 .contains("--root-password-file")

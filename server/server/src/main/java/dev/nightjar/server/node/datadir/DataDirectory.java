@@ -63,6 +63,7 @@ public final class DataDirectory implements AutoCloseable {
     static final String BOOTSTRAP_MARKER = "founding";
     static final String RESTORE_MARKER = "restored";
     static final String MEMBER = "member";
+    static final String REMOVED_MEMBER = "member.removed";
     static final List<String> SUBDIRECTORIES = List.of(WAL, STORE, SNAP);
 
     /** Holds self-signed certificates. As in etcd, it is next to {@link #MEMBER}. */
@@ -293,7 +294,7 @@ public final class DataDirectory implements AutoCloseable {
     private static void warnAboutForeignFiles(Path root, Path wal) throws IOException {
         Path dataDir = root.resolveSibling("");
         List<String> outside = new ArrayList<>(FileSystem.real().list(dataDir));
-        outside.remove(FIXTURES);
+        outside.removeAll(List.of(FIXTURES, REMOVED_MEMBER));
         warnAboutForeignFiles(dataDir, outside, root, wal);
         for (Map.Entry<DirectoryKind, Path> directory : directories(root, wal).entrySet()) {
             List<String> names = directory.getKey().foreignNames(directory.getValue());

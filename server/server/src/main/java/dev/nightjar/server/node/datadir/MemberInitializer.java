@@ -295,7 +295,7 @@ public final class MemberInitializer {
      */
     public static Path moveAside(Path dataDir, @Nullable Path logDirectory) throws UnusableFilesException {
         Path root = dataDir.resolve(DataDirectory.MEMBER);
-        Path target = dataDir.resolve(DataDirectory.MEMBER + ".removed");
+        Path target = dataDir.resolve(DataDirectory.REMOVED_MEMBER);
         try {
             for (Path directory : DataDirectory.directories(root, root.resolve(DataDirectory.WAL))
                     .values()) {
