@@ -8,6 +8,7 @@ import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.ThreadTracker;
 import dev.nightjar.consensus.jraft.JraftConsensus;
 import dev.nightjar.wire.EventLoops;
+import io.netty.util.internal.PlatformDependent;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -34,6 +35,9 @@ final class Lifecycle {
             PRELOADER.start("nightjar-preload", () -> {
                 useOwnClassLoader();
                 EventLoops.preload();
+                if (PlatformDependent.isJfrEnabled()) {
+                    NettyJfrListener.remove();
+                }
                 JraftConsensus.preload();
             });
         }

@@ -32,7 +32,6 @@ import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.FastThreadLocalThread;
 import io.netty.util.concurrent.ImmediateEventExecutor;
 import io.netty.util.concurrent.Promise;
-import io.netty.util.internal.PlatformDependent;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.Socket;
@@ -89,9 +88,6 @@ public final class EventLoops implements AutoCloseable {
     public static void preload() {
         boolean _ = canUseEpoll();
         var _ = DefaultChannelId.newInstance(); // the first call enumerates the network interfaces
-        if (PlatformDependent.isJfrEnabled()) {
-            NettyJfrListener.remove();
-        }
     }
 
     /** Returns whether {@link #create} uses the native transport. */
