@@ -206,9 +206,10 @@ class ImageTest {
     }
 
     /** Returns the log of a server that must fail to start. */
-    private String refusal(String option) {
-        Commands.Result result =
-                ContainerEngine.tryRun("run", "--rm", "--network=none", "--name=" + name, option, image);
+    private String refusal(String options) {
+        Commands.Result result = ContainerEngine.tryRun("run --rm --network=none --name=%s %s %s"
+                .formatted(name, options, image)
+                .split(" +", -1));
         assertThat(result.exitCode()).as(result.errors()).isEqualTo(1);
         return result.errors();
     }
