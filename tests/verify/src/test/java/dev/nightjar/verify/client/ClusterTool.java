@@ -26,9 +26,9 @@ enum ClusterTool {
         @Override
         Commands.Result tryRun(String endpoints, String... arguments) {
             List<String> command =
-                    new ArrayList<>(List.of(EtcdBinaries.etcdctl().toString(), "--endpoints=" + endpoints));
+                    new ArrayList<>(List.of(EtcdBinaries.etcdctl().toString()));
             command.addAll(List.of(arguments));
-            return Commands.tryRun(ToolCache.module(), TIMEOUT, command, Map.of());
+            return Commands.tryRun(ToolCache.module(), TIMEOUT, command, environment(endpoints));
         }
     },
     /** Nightjar's ctl, run in this JVM. */
@@ -38,7 +38,7 @@ enum ClusterTool {
             ByteArrayOutputStream output = new ByteArrayOutputStream();
             ByteArrayOutputStream errors = new ByteArrayOutputStream();
             Console console = new Console(
-                    Map.of("ETCDCTL_ENDPOINTS", endpoints),
+                    environment(endpoints),
                     InputStream.nullInputStream(),
                     new PrintStream(output, false, StandardCharsets.UTF_8),
                     new PrintStream(errors, false, StandardCharsets.UTF_8),
@@ -54,6 +54,11 @@ enum ClusterTool {
     };
 
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    /** Raises the timeouts, because loading ctl's classes on a busy machine can take longer than the defaults. */
+    static Map<String, String> environment(String endpoints) {
+        return Map.of("ETCDCTL_ENDPOINTS", endpoints, "ETCDCTL_DIAL_TIMEOUT", "40s", "ETCDCTL_COMMAND_TIMEOUT", "40s");
+    }
 
     /** Runs a command and returns its result, whether or not it succeeds. */
     abstract Commands.Result tryRun(String endpoints, String... arguments);

@@ -28,7 +28,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -43,12 +42,15 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** The commands of ctl that run on the Java client, beside etcdctl's. */
-@Timeout(120)
+@Timeout(value = 15, unit = TimeUnit.MINUTES) // includes building etcdctl
 @ParameterizedClass(name = "{0}")
 @MethodSource("dev.nightjar.verify.driver.ServerKind#selected()")
 @Tag("operations")
 class CtlRecipesTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    /** A session must outlast a slow start of the client. */
+    private static final String TTL = "--ttl=60";
 
     private final ServerUnderTest server;
     private final ApiClient api;
@@ -82,7 +84,7 @@ class CtlRecipesTest {
                 }
             };
             Console console = new Console(
-                    Map.of("ETCDCTL_ENDPOINTS", server.endpoint()),
+                    ClusterTool.environment(server.endpoint()),
                     InputStream.nullInputStream(),
                     stream,
                     stream,
@@ -101,12 +103,17 @@ class CtlRecipesTest {
         }
 
         Running await(String text) {
-            Await.until("the output " + text, TIMEOUT, () -> text().contains(text));
+            Await.until("the output " + text, TIMEOUT, () -> exit.isDone() || text().contains(text));
+            assertThat(text()).contains(text);
             return this;
         }
 
         int interrupt() {
             interrupted.complete(null);
+            return awaitExit();
+        }
+
+        int awaitExit() {
             return exit.orTimeout(TIMEOUT.toSeconds(), TimeUnit.SECONDS).join();
         }
     }
@@ -124,7 +131,7 @@ class CtlRecipesTest {
     @EnumSource
     void program_gets_the_key_and_the_revision_and_its_exit_code_is_passed_on(ClusterTool tool) {
         Commands.Result result = tool.tryRun(
-                server.endpoint(), "lock", "jobs", "--", "sh", "-c", "echo $ETCD_LOCK_KEY $ETCD_LOCK_REV; exit 7");
+                server.endpoint(), "lock", "jobs", TTL, "--", "sh", "-c", "echo $ETCD_LOCK_KEY $ETCD_LOCK_REV; exit 7");
 
         assertThat(result.output()).matches("jobs/[0-9a-f]+ 2\n");
         assertThat(result.errors()).isEqualTo("Error: exit status 7\n");
@@ -134,8 +141,8 @@ class CtlRecipesTest {
 
     @Test
     void lock_is_held_until_interrupted_and_an_interrupted_waiter_leaves() {
-        Running holder = new Running("lock", "jobs").await("\n\n");
-        Running waiter = new Running("lock", "jobs");
+        Running holder = new Running("lock", "jobs", TTL).await("\n\n");
+        Running waiter = new Running("lock", "jobs", TTL);
         Await.until("the waiter", TIMEOUT, () -> queue().size() == 2);
 
         assertThat(waiter.interrupt()).isOne();
@@ -147,8 +154,8 @@ class CtlRecipesTest {
 
     @Test
     void holder_and_waiter_fail_when_their_leases_end() {
-        Running holder = new Running("lock", "jobs", "-w", "json").await("\"cluster_id\"");
-        Running waiter = new Running("lock", "jobs");
+        Running holder = new Running("lock", "jobs", TTL, "-w", "json").await("\"cluster_id\"");
+        Running waiter = new Running("lock", "jobs", TTL);
         Await.until("the waiter", TIMEOUT, () -> queue().size() == 2);
 
         queue().stream()
@@ -159,7 +166,7 @@ class CtlRecipesTest {
                                 .build()));
 
         for (Running command : List.of(holder, waiter)) {
-            assertThat(command.exit.join()).isOne();
+            assertThat(command.awaitExit()).isOne();
             assertThat(command.text()).endsWith("Error: session expired\n");
         }
     }
@@ -226,6 +233,6 @@ class CtlRecipesTest {
                 """);
         subscriber.outputClosed = true;
         api.put("a", "3");
-        assertThat(subscriber.exit.join()).isEqualTo(6);
+        assertThat(subscriber.awaitExit()).isEqualTo(6);
     }
 }

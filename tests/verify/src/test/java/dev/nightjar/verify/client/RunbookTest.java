@@ -274,10 +274,10 @@ final class RunbookTest {
     }
 
     private static String succeed(String endpoints, String... arguments) {
-        List<String> command = new ArrayList<>(List.of(arguments));
-        command.add("--command-timeout=" + TIMEOUT.toSeconds() + "s");
-        Commands.Result result = ClusterTool.NIGHTJAR_CTL.tryRun(endpoints, command.toArray(String[]::new));
-        assertThat(result.exitCode()).as("%s: %s", command, result.errors()).isZero();
+        Commands.Result result = ClusterTool.NIGHTJAR_CTL.tryRun(endpoints, arguments);
+        assertThat(result.exitCode())
+                .as("%s: %s", List.of(arguments), result.errors())
+                .isZero();
         return result.output();
     }
 }

@@ -80,7 +80,7 @@ class SlowWatcherTest {
         ByteArrayOutputStream output = new ByteArrayOutputStream();
         PrintStream out = new PrintStream(output, true, StandardCharsets.UTF_8);
         Console console = new Console(
-                Map.of(),
+                Map.of("ETCDCTL_DIAL_TIMEOUT", "60s", "ETCDCTL_COMMAND_TIMEOUT", "60s"),
                 InputStream.nullInputStream(),
                 out,
                 out,
