@@ -17,6 +17,7 @@ import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.ctl.Ctl;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
 import dev.nightjar.verify.driver.WatchCall;
@@ -25,6 +26,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
 import java.io.PrintStream;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -76,13 +78,14 @@ class RevertTest {
         server.close();
     }
 
+    /** On a busy machine, etcd applies a large deletion after its request timeout. Repeating it adds no revision. */
     @BeforeEach
     void deleteAll() {
-        api.kv()
-                .deleteRange(DeleteRangeRequest.newBuilder()
-                        .setKey(PREFIX)
-                        .setRangeEnd(ApiClient.prefixEnd(PREFIX))
-                        .build());
+        DeleteRangeRequest request = DeleteRangeRequest.newBuilder()
+                .setKey(PREFIX)
+                .setRangeEnd(ApiClient.prefixEnd(PREFIX))
+                .build();
+        Await.untilSuccess("the deletion", Duration.ofMinutes(2), () -> api.kv().deleteRange(request));
     }
 
     @Test
