@@ -88,6 +88,13 @@
                   </excludes>
                 </filter>
               </filters>
+              <relocations combine.children="append">
+                <relocation>
+                  <!-- Hides it from Netty, whose JVM-wide listener would keep the application's class loader alive. -->
+                  <pattern>jdk.jfr.FlightRecorder</pattern>
+                  <shadedPattern>${nightjar.relocated}.AbsentFlightRecorder</shadedPattern>
+                </relocation>
+              </relocations>
               <transformers combine.children="append">
                 <transformer implementation="org.apache.maven.plugins.shade.resource.IncludeResourceTransformer">
                   <resource>META-INF/NOTICE</resource>

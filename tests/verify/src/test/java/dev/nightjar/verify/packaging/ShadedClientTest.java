@@ -68,6 +68,14 @@ class ShadedClientTest {
                 .doesNotContain(".io.netty.", ".io.grpc.");
     }
 
+    /** Not on Java 17, whose method handle cache retains a record class that has been compared. */
+    @Test
+    void closed_client_lets_its_class_loader_be_collected() {
+        String libraries = HostApplications.path(HostApplications.LOGGING, "store", "client");
+
+        assertThat(runOnClassPath(CURRENT_JDK, libraries, "Undeployed")).contains("read hello", "unloaded");
+    }
+
     /** Covers the dependency conflicts of jetcd#1370 and jetcd#1542. */
     @Test
     void client_shares_an_older_jvm_with_jetcd_and_its_libraries() {
@@ -91,9 +99,13 @@ class ShadedClientTest {
     }
 
     private String runOnClassPath(String jdk, String libraries, String main) {
-        HostApplications.compile(List.of(SOURCES.resolve(main + ".java")), "--class-path=" + libraries, classes);
+        HostApplications.compile(
+                List.of(SOURCES.resolve(main + ".java")),
+                "--class-path=" + libraries + File.pathSeparator + SOURCES,
+                classes);
         return run(
                 jdk,
+                "-XX:SoftRefLRUPolicyMSPerMB=0", // lets a class loader be collected without heap pressure
                 "--class-path=" + classes + File.pathSeparator + libraries,
                 main,
                 "https://127.0.0.1:" + server.clientPort(),
