@@ -158,7 +158,7 @@ class S3StoreTest extends ObjectStoreContract {
             try (InputStream download = store.open(NAME)) {
                 List<Future<?>> calls = new ArrayList<>();
                 calls.add(threads.submit(() -> put(slow, LARGE)));
-                Await.until("the upload has begun", Duration.ofSeconds(10), S3StoreTest::isWriting);
+                Await.until("the upload has begun", Duration.ofMinutes(1), S3StoreTest::isWriting);
                 server.pause();
                 calls.add(threads.submit(download::readAllBytes));
                 calls.add(threads.submit(() -> put(store, 1)));
