@@ -83,6 +83,10 @@ export function revisionAuthor(author) {
   if (!author) {
     return '';
   }
+  if (author.kind === 'STANDBY') {
+    const title = 'Copied from etcd, which records no times or authors. The time is that of its arrival.';
+    return html`<span class="author" title=${title}><i>etcd (arrival time)</i></span>`;
+  }
   const name = escapeBytes(fromText(author.name ?? ''));
   const title = `${author.kind.toLowerCase()} ${name}`;
   return html`<span class="author" title=${title}><i>${AUTHOR_PREFIXES[author.kind]}</i><bdi>${name}</bdi></span>`;

@@ -21,6 +21,8 @@ public record Author(Kind kind, String name) {
         ADDRESS,
         /** The hexadecimal ID of the lease that expired. */
         LEASE,
+        /** A standby copied the revision from etcd. The name is {@code etcd}, and the time is that of its arrival. */
+        STANDBY,
         /** A kind that is newer than this library. */
         OTHER
     }

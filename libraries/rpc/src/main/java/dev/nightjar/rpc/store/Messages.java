@@ -325,6 +325,7 @@ final class Messages {
             case CERTIFICATE -> Author.Kind.CERTIFICATE;
             case ADDRESS -> Author.Kind.ADDRESS;
             case LEASE -> Author.Kind.LEASE;
+            case STANDBY -> Author.Kind.STANDBY;
             case KIND_UNSPECIFIED, UNRECOGNIZED -> Author.Kind.OTHER;
         };
         return new Author(kind, author.getName());

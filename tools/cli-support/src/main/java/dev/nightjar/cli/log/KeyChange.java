@@ -19,6 +19,7 @@ public record KeyChange(long revision, long millis, Author author, ByteString ke
         static final int UNKNOWN = 0;
         static final int ADDRESS = 3;
         static final int LEASE = 4;
+        static final int STANDBY = 5;
 
         /** A lease ID is signed, as in the {@code lease} commands. */
         String displayName() {

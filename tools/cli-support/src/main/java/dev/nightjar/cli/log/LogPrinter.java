@@ -136,13 +136,15 @@ public final class LogPrinter {
         return keys == 0 ? "" : verb + " " + keys + (keys == 1 ? " key" : " keys");
     }
 
-    /** No name can pass for a lease, because one with a space is quoted. */
+    /** No name can pass for a lease or a standby, because one with a space is quoted. */
     private static String author(KeyChange entry) {
         Author author = entry.author();
-        if (author.kind() == Author.LEASE) {
-            return "lease " + author.displayName();
-        }
-        return author.kind() != Author.UNKNOWN ? Quoted.ifNeeded(ByteString.copyFromUtf8(author.name())) : "-";
+        return switch (author.kind()) {
+            case Author.UNKNOWN -> "-";
+            case Author.LEASE -> "lease " + author.displayName();
+            case Author.STANDBY -> "etcd (arrival time)";
+            default -> Quoted.ifNeeded(ByteString.copyFromUtf8(author.name()));
+        };
     }
 
     private void printJson(KeyChange entry, @Nullable ValueDiff values) {

@@ -26,12 +26,14 @@ class LogPrinterTest {
         Author lease = new Author(Author.LEASE, "fffffffffffffff6");
         printer.add(new KeyChange(3158712345600L, 0, lease, copyFromUtf8("/a/é1"), 0), null);
         printer.add(new KeyChange(3158712345600L, 0, lease, copyFromUtf8("/a/è2"), 1), null);
+        printer.add(new KeyChange(9, 0, new Author(Author.STANDBY, "etcd"), copyFromUtf8("copied"), 1), null);
         printer.add(new KeyChange(8, 0, new Author(Author.UNKNOWN, ""), copyFromUtf8("old"), 1), null);
         printer.endRow();
 
         assertThat(out.toString()).isEqualTo("""
                      REVISION  TIME  AUTHOR                  CHANGE
                 3158712345600  -     lease -00000000000000a  put 1 key and deleted 1 key under /a/
+                            9  -     etcd (arrival time)     put copied
                             8  -     -                       put old
                 """);
     }
