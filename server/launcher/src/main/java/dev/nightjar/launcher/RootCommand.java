@@ -59,6 +59,7 @@ final class RootCommand extends Subcommand {
             "endpoint",
             "member",
             "move-leader",
+            "standby",
             "downgrade",
             "check",
             "auth",

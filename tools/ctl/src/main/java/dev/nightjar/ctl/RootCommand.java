@@ -21,6 +21,7 @@ import dev.nightjar.ctl.command.cluster.EndpointCommand;
 import dev.nightjar.ctl.command.cluster.MemberCommand;
 import dev.nightjar.ctl.command.cluster.MoveLeaderCommand;
 import dev.nightjar.ctl.command.cluster.SnapshotCommand;
+import dev.nightjar.ctl.command.cluster.StandbyCommand;
 import dev.nightjar.ctl.command.cluster.StatusCommand;
 import dev.nightjar.ctl.command.cluster.UsageCommand;
 import dev.nightjar.ctl.command.history.DiffCommand;
@@ -74,6 +75,7 @@ final class RootCommand extends CommandGroup {
             Map.entry("defrag", DefragCommand.class),
             Map.entry("snapshot", SnapshotCommand.class),
             Map.entry("make-mirror", MakeMirrorCommand.class),
+            Map.entry("standby", StandbyCommand.class),
             Map.entry("alarm", AlarmCommand.class),
             Map.entry("endpoint", EndpointCommand.class),
             Map.entry("member", MemberCommand.class),

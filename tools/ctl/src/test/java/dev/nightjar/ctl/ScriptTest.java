@@ -14,9 +14,11 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.time.ZoneOffset;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TimeZone;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -34,6 +36,7 @@ class ScriptTest {
     /** The fake clock advances by this amount on each read. */
     private static final long TICK_NANOS = 1_234_567;
 
+    private final TimeZone localZone = TimeZone.getDefault();
     private final ScriptRunner runner;
 
     ScriptTest() throws IOException {
@@ -42,7 +45,13 @@ class ScriptTest {
 
     @AfterAll
     void close() throws IOException {
+        TimeZone.setDefault(localZone);
         runner.close();
+    }
+
+    @BeforeAll
+    void printTimesInUtc() {
+        TimeZone.setDefault(TimeZone.getTimeZone(ZoneOffset.UTC));
     }
 
     @BeforeAll

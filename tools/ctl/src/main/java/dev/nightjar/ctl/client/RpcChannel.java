@@ -45,8 +45,8 @@ final class RpcChannel extends Channel {
     /** Makes a member without a leader reject the call. */
     static final CallOptions.Key<Boolean> REQUIRE_LEADER = CallOptions.Key.createWithDefault("hasleader", false);
 
-    private static final Set<String> IDEMPOTENT_METHODS =
-            Set.of("Range", "MemberList", "LeaseLeases", "LeaseTimeToLive", "Status", "FindRevision", "Log");
+    private static final Set<String> IDEMPOTENT_METHODS = Set.of(
+            "Range", "MemberList", "LeaseLeases", "LeaseTimeToLive", "Status", "FindRevision", "Log", "DescribeStandby");
 
     /** The keys and values of a larger response refer to its bytes, because the heap may not hold them twice. */
     private static final int MAX_COPIED_BYTES = 32 << 20;

@@ -65,7 +65,7 @@ public enum OutputFormat {
     private boolean supports(Printer.Kind kind) {
         return switch (kind) {
             case KV, LEASE, ALARM, ROLE -> this != TABLE;
-            case USER, CLUSTER_CHANGE -> this != TABLE && this != FIELDS;
+            case USER, CLUSTER_CHANGE, STANDBY -> this != TABLE && this != FIELDS;
             case SUBSCRIPTION -> this != TABLE && this != PROTOBUF;
             case MEMBER_LIST, WATCHERS -> true;
             case USAGE -> this != FIELDS;

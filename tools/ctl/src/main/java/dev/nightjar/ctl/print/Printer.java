@@ -27,8 +27,10 @@ import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.v1.AddReplicaResponse;
+import dev.nightjar.api.v1.DescribeStandbyResponse;
 import dev.nightjar.api.v1.DescribeUsageResponse;
 import dev.nightjar.api.v1.ListWatchersResponse;
+import dev.nightjar.api.v1.PromoteStandbyResponse;
 import dev.nightjar.api.v1.SubscribeResponse;
 import java.util.List;
 import java.util.Set;
@@ -57,7 +59,8 @@ public abstract class Printer {
         CLUSTER_CHANGE,
         ENDPOINT,
         WATCHERS,
-        USAGE
+        USAGE,
+        STANDBY
     }
 
     /** The result of one endpoint's health check; {@code error} is empty if it is healthy. */
@@ -198,6 +201,14 @@ public abstract class Printer {
     }
 
     public void usage(DescribeUsageResponse response) {
+        print(response);
+    }
+
+    public void standby(DescribeStandbyResponse response) {
+        print(response);
+    }
+
+    public void promotion(PromoteStandbyResponse response) {
         print(response);
     }
 }

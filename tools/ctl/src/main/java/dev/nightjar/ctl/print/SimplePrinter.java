@@ -30,7 +30,9 @@ import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.api.v1.AddReplicaResponse;
+import dev.nightjar.api.v1.DescribeStandbyResponse;
 import dev.nightjar.api.v1.MemberInfo;
+import dev.nightjar.api.v1.PromoteStandbyResponse;
 import dev.nightjar.api.v1.SubscribeResponse;
 import dev.nightjar.cli.text.Numbers;
 import dev.nightjar.cli.text.Quoted;
@@ -303,6 +305,16 @@ public final class SimplePrinter extends Printer {
     @Override
     public void userList(AuthUserListResponse response) {
         response.getUsersList().forEach(output::line);
+    }
+
+    @Override
+    public void standby(DescribeStandbyResponse response) {
+        StandbyText.status(response.getStandby()).forEach(output::line);
+    }
+
+    @Override
+    public void promotion(PromoteStandbyResponse response) {
+        StandbyText.promotion(response).forEach(output::line);
     }
 
     private void keyValue(KeyValue kv, boolean valueOnly) {

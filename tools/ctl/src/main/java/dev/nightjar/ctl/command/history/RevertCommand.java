@@ -11,9 +11,9 @@ import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
+import dev.nightjar.ctl.command.Confirmation;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
-import dev.nightjar.ctl.command.LineReader;
 import dev.nightjar.ctl.print.OutputFormat;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -43,10 +43,8 @@ public final class RevertCommand extends CtlCommand {
                     + " --from-endpoints; with it, this refers to the copy and defaults to its latest state.")
     private @Nullable Moment to;
 
-    @Option(
-            names = {"-y", "--yes"},
-            description = "Do not ask for confirmation.")
-    private boolean confirmed;
+    @Mixin
+    private final Confirmation confirmation = new Confirmation();
 
     @Option(
             names = "--exclude",
@@ -101,24 +99,11 @@ public final class RevertCommand extends CtlCommand {
                 OldState old = copy.open(context, connection, prefix, to);
                 Revert revert = new Revert(connection, prefix, options, console.out())) {
             if (revert.plan(old)) {
-                context.output().flush();
-                confirm(console);
+                confirmation.require(context, "Revert?");
                 revert.apply();
             }
         } catch (IOException | UncheckedIOException e) {
             throw new CtlException(ExitCode.IO, "cannot keep the plan in a temporary file: " + e.getMessage(), e);
-        }
-    }
-
-    private void confirm(Console console) {
-        if (confirmed) {
-            return;
-        }
-        console.err().print("Revert? [y/N] ");
-        console.err().flush();
-        String line = new LineReader(console.in()).readLine();
-        if (line == null || !line.strip().matches("(?i)y|yes")) {
-            throw new CtlException(ExitCode.ERROR, "not confirmed; nothing was changed");
         }
     }
 }

@@ -1,0 +1,153 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.print;
+
+import dev.nightjar.api.v1.PromoteStandbyResponse;
+import dev.nightjar.api.v1.StandbyStatus;
+import dev.nightjar.api.v1.StandbyStatus.State;
+import dev.nightjar.cli.Moment;
+import dev.nightjar.cli.text.Quoted;
+import java.util.ArrayList;
+import java.util.List;
+
+/** The status, the plans and the result of the {@code standby} commands, as lines. */
+public final class StandbyText {
+
+    private static final String DECLARE_STOPPED =
+            "If its machines are gone, declare it stopped: nightjar ctl standby promote --force";
+
+    private StandbyText() {}
+
+    static List<String> status(StandbyStatus status) {
+        List<String> lines = new ArrayList<>();
+        boolean promoted = status.getState() == State.PROMOTED || status.getState() == State.DETACHED;
+        add(lines, "State", status.getState().name());
+        add(lines, "Source", source(status));
+        if (status.getState() != State.BOOTSTRAPPING) {
+            add(lines, "Revision", Long.toString(status.getRevision()));
+            if (promoted) {
+                add(lines, "Promoted", promotedAfter(status));
+            } else {
+                add(lines, "Last contact", lastContact(status));
+                add(lines, "Lag", status.getState() == State.HALTED ? "" : duration(status.getLagMs()));
+            }
+            add(lines, "Hashes equal", verified(status));
+        }
+        add(lines, "Error", status.getError());
+        add(lines, "Conflict", status.getConflict());
+        if (status.getState() == State.PROMOTED && status.getFenced()) {
+            add(lines, "Held leases", Long.toString(status.getHeldLeases()));
+            add(lines, "Waiting for", String.join(",", status.getWaitingForList()));
+        }
+        lines.addAll(nextStep(status));
+        return lines;
+    }
+
+    static List<String> promotion(PromoteStandbyResponse response) {
+        StandbyStatus status = response.getStandby();
+        List<String> lines = new ArrayList<>();
+        lines.add("Promoted " + promotedAfter(status) + "."
+                + (response.getPauseMs() > 0 ? " Writes were paused for " + duration(response.getPauseMs()) + "." : ""));
+        if (!status.getConflict().isEmpty()) {
+            lines.add("Conflict: " + printable(status.getConflict()));
+        }
+        lines.addAll(nextStep(status));
+        return lines;
+    }
+
+    /** Returns the plan of a promotion that involves the source. */
+    public static List<String> plan(StandbyStatus status) {
+        List<String> lines = new ArrayList<>(status(status));
+        lines.addAll(List.of(
+                "",
+                "1. Fence the source with a CORRUPT alarm, which stops its writes.",
+                "2. Copy its last changes, its leases and its users, and compare the hashes.",
+                "3. Accept writes here. If a step fails, the fence is lifted and this cluster remains a standby.",
+                "",
+                "Stop the source next. Until then it serves stale reads and renews leases, and others can lift the",
+                "fence, for example with 'etcdctl alarm disarm'. Writes that it accepts then are not copied."));
+        return lines;
+    }
+
+    /** Returns the plan of a promotion without the source. */
+    public static List<String> forcedPlan(StandbyStatus status) {
+        List<String> lines = new ArrayList<>(status(status));
+        lines.addAll(List.of("", "This cluster will accept writes without its source. It may lack:"));
+        long known = status.getSourceRevision() - status.getRevision();
+        lines.add("- all changes after revision " + status.getRevision()
+                + (known > 0 ? "; the source had reached revision " + status.getSourceRevision() : ""));
+        lines.add("- leases without keys, and recent changes to users, roles and passwords");
+        if (status.getUnknownTtlLeases() > 0) {
+            lines.add("- the TTL of " + status.getUnknownTtlLeases() + " of its leases, which get one hour");
+        }
+        lines.addAll(List.of(
+                "",
+                "The revision is raised and all history is compacted, so clients get an error and list again.",
+                "Leases start their full TTL at once, so make sure that no client still uses the source.",
+                "The source is fenced with a CORRUPT alarm if it is or becomes reachable while --standby-of is set."));
+        return lines;
+    }
+
+    /** Returns the plan for declaring the fenced source stopped. */
+    public static List<String> detachPlan(StandbyStatus status) {
+        return List.of(
+                "This declares the source stopped: " + printable(source(status)),
+                "This cluster will no longer watch or fence it. Held leases (" + status.getHeldLeases()
+                        + ") start their full TTL.",
+                "If the source still runs, a client there may keep a lock that another client acquires here.");
+    }
+
+    /** Quotes a text that could control the terminal. The server's messages contain keys and the source's errors. */
+    public static String printable(String text) {
+        return text.chars().anyMatch(Character::isISOControl) ? Quoted.of(text) : text;
+    }
+
+    private static List<String> nextStep(StandbyStatus status) {
+        return switch (status.getState()) {
+            case PROMOTED ->
+                status.getFenced()
+                        ? List.of(
+                                "Next: move the clients here and stop all members of the source."
+                                        + (status.getHeldLeases() > 0 ? " Its leases do not expire until then." : ""),
+                                DECLARE_STOPPED)
+                        : List.of(
+                                "Next: move the clients here, and keep the source stopped.",
+                                "Remove --standby-of once it cannot return; until then it is fenced if it does.");
+            case DETACHED -> List.of("The source is no longer contacted, and --standby-of can be removed.");
+            case BOOTSTRAPPING, FOLLOWING, HALTED, PROMOTING, STATE_UNSPECIFIED, UNRECOGNIZED -> List.of();
+        };
+    }
+
+    private static String source(StandbyStatus status) {
+        long cluster = status.getSourceClusterId();
+        return status.getSource() + (cluster == 0 ? "" : " (cluster " + Formats.hexId(cluster) + ")");
+    }
+
+    private static String promotedAfter(StandbyStatus status) {
+        return (status.getForced() ? "by force " : "") + "after revision " + status.getPromotedRevision();
+    }
+
+    private static String lastContact(StandbyStatus status) {
+        return status.getContactTimeMs() == 0
+                ? "unknown"
+                : Moment.format(status.getContactTimeMs()) + ", at revision " + status.getSourceRevision();
+    }
+
+    private static String verified(StandbyStatus status) {
+        return status.getVerifiedRevision() == 0
+                ? "not compared yet"
+                : Moment.format(status.getVerifiedTimeMs()) + ", at revision " + status.getVerifiedRevision();
+    }
+
+    private static String duration(long millis) {
+        return millis < 10_000 ? millis + " ms" : millis / 1000 + " s";
+    }
+
+    private static void add(List<String> lines, String label, String value) {
+        if (!value.isEmpty()) {
+            lines.add("%-14s%s".formatted(label + ":", printable(value)));
+        }
+    }
+}
