@@ -11,6 +11,7 @@ import './dashboard/watchers-view.js';
 import './keys/keys-view.js';
 import './leases/leases-view.js';
 import './login.js';
+import './standby.js';
 import './watch/watch-view.js';
 import { callAnonymously } from './api.js';
 import { confirmDiscard } from './keys/key-editor.js';
@@ -104,6 +105,7 @@ class ConsoleShell extends View {
     return html`
       ${this.#header()}
       ${this.#warning()}
+      ${hasView && !session.loginRequired ? keyed(session.user, html`<standby-line></standby-line>`) : ''}
       ${session.loginRequired ? html`<login-form></login-form>` : ''}
       <main ?hidden=${session.loginRequired}>
         ${hasView ? keyed(session.user, this.#view.content) : loadingState()}
@@ -121,7 +123,10 @@ class ConsoleShell extends View {
     if (this.error) {
       return banner('Disconnected. What you see may be outdated. Reconnecting…');
     }
-    return this.#hasLeader ? '' : banner('This member has no leader. What you see may be outdated, and changes fail.');
+    if (this.#hasLeader || this.querySelector('standby-line')?.isSourceLost) {
+      return '';
+    }
+    return banner('This member has no leader. What you see may be outdated, and changes fail.');
   }
 
   #header() {
@@ -178,7 +183,7 @@ function logOut() {
 }
 
 function banner(text) {
-  return html`<p class="banner" role="alert">${icon('alert')} ${text}</p>`;
+  return html`<p class="banner warning" role="alert">${icon('alert')} ${text}</p>`;
 }
 
 customElements.define('console-shell', ConsoleShell);

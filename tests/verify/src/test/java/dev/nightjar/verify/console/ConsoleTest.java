@@ -14,8 +14,10 @@ import dev.nightjar.verify.driver.CertificateFiles;
 import dev.nightjar.verify.driver.FreshServer;
 import dev.nightjar.verify.driver.Ports;
 import dev.nightjar.verify.driver.ServerKind;
+import dev.nightjar.verify.driver.ServerUnderTest;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -57,6 +59,18 @@ class ConsoleTest {
                 join(directory.resolve("replica"), "<script>alert(1)</script>" + Character.toString(0x202e), true)) {
             join(directory.resolve("learner"), "stopped", false).close();
             run("cluster.mjs");
+        }
+    }
+
+    @Test
+    void standby_tests_pass(@TempDir Path directory) throws IOException, InterruptedException {
+        try (ServerUnderTest source = ServerKind.ETCD.newServer(directory.resolve("source"), List.of())) {
+            source.start();
+            List<String> flags = List.of("--standby-of=http://" + source.endpoint());
+            try (ServerUnderTest standby = ServerKind.NIGHTJAR.newServer(directory.resolve("standby"), flags)) {
+                standby.start();
+                BrowserScript.run(standby, "standby.mjs", source.endpoint());
+            }
         }
     }
 
