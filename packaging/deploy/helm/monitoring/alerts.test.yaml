@@ -421,6 +421,143 @@ tests:
               summary: The backup archive of nightjar holds changes from another server.
               runbook: docs/operating/runbook.md#the-backup-has-forked
 
+  - name: a standby that has lost its source alerts, and then only because it has halted
+    interval: 1m
+    input_series:
+      - series: nightjar_standby_state{job="nightjar", instance="m1", state="following"}
+        values: 1x19 0x10
+      - series: nightjar_standby_state{job="nightjar", instance="m1", state="halted"}
+        values: 0x19 1x10
+      - series: nightjar_standby_source_up{job="nightjar", instance="m1"}
+        values: 1 0 0 1x6 0x20
+      - series: nightjar_standby_source_up{job="nightjar-other", instance="m1"}
+        values: 0x30
+    alert_rule_test:
+      - { alertname: NightjarStandbySourceDown, eval_time: 14m, exp_alerts: [] }
+      - alertname: NightjarStandbySourceDown
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: { job: nightjar, severity: warning }
+            exp_annotations:
+              summary: The standby nightjar cannot follow its source.
+              runbook: docs/operating/runbook.md#a-standby-is-behind
+      - { alertname: NightjarStandbyHalted, eval_time: 19m, exp_alerts: [] }
+      - alertname: NightjarStandbyHalted
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { job: nightjar, severity: critical }
+            exp_annotations:
+              summary: The standby nightjar has stopped following its source for good.
+              runbook: docs/operating/runbook.md#a-standby-has-halted
+      - { alertname: NightjarStandbySourceDown, eval_time: 21m, exp_alerts: [] }
+
+  - name: a standby without data alerts, but one new member does not
+    interval: 1m
+    input_series:
+      - series: nightjar_standby_state{job="nightjar", instance="m1", state="bootstrapping"}
+        values: 1x40
+      - series: nightjar_standby_state{job="nightjar-other", instance="m1", state="bootstrapping"}
+        values: 1x40
+      - series: nightjar_standby_state{job="nightjar-other", instance="m2", state="bootstrapping"}
+        values: 0x40
+    alert_rule_test:
+      - { alertname: NightjarStandbyBootstrapping, eval_time: 29m, exp_alerts: [] }
+      - alertname: NightjarStandbyBootstrapping
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: { job: nightjar, severity: warning }
+            exp_annotations:
+              summary: The standby nightjar has had no data for 30 minutes.
+              runbook: docs/operating/runbook.md#a-standby-is-behind
+
+  - name: the lag of a standby's leader alerts while the source is up
+    interval: 1m
+    input_series:
+      - series: nightjar_standby_lag_seconds{job="nightjar", instance="m1"}
+        values: 0x9 20x20
+      - series: nightjar_standby_lag_seconds{job="nightjar", instance="m2"}
+        values: 20x30
+      - series: etcd_server_is_leader{job="nightjar", instance="m1"}
+        values: 1x30
+      - series: etcd_server_is_leader{job="nightjar", instance="m2"}
+        values: 0x30
+      - series: nightjar_standby_source_up{job="nightjar", instance="m1"}
+        values: 1x19 0x10
+    alert_rule_test:
+      - { alertname: NightjarStandbyLagging, eval_time: 14m, exp_alerts: [] }
+      - alertname: NightjarStandbyLagging
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: { job: nightjar, severity: warning }
+            exp_annotations:
+              summary: The standby nightjar is more than ten seconds behind its source.
+              runbook: docs/operating/runbook.md#a-standby-is-behind
+      - { alertname: NightjarStandbyLagging, eval_time: 21m, exp_alerts: [] }
+
+  - name: old hashes alert while the source is up
+    interval: 1m
+    input_series:
+      - series: nightjar_standby_verified_timestamp_seconds{job="nightjar", instance="m1"}
+        values: 60x400
+      - series: nightjar_standby_source_up{job="nightjar", instance="m1"}
+        values: 1x389 0x10
+      - series: nightjar_standby_verified_timestamp_seconds{job="nightjar-other", instance="m1"}
+        values: 0+60x400
+      - series: nightjar_standby_source_up{job="nightjar-other", instance="m1"}
+        values: 1x400
+    alert_rule_test:
+      - { alertname: NightjarStandbyUnverified, eval_time: 6h, exp_alerts: [] }
+      - alertname: NightjarStandbyUnverified
+        eval_time: 6h20m
+        exp_alerts:
+          - exp_labels: { job: nightjar, severity: warning }
+            exp_annotations:
+              summary: The standby nightjar has not compared hashes with its source for six hours.
+              runbook: docs/operating/runbook.md#a-standby-is-behind
+      - { alertname: NightjarStandbyUnverified, eval_time: 6h35m, exp_alerts: [] }
+
+  - name: a promotion that does not end alerts, and so do leases that are held after it
+    interval: 1m
+    input_series:
+      - series: nightjar_standby_state{job="nightjar", instance="m1", state="promoting"}
+        values: 0x19 1x4 0x30
+      - series: nightjar_standby_state{job="nightjar", instance="m1", state="promoted"}
+        values: 0x24 1x30
+      - series: nightjar_standby_held_leases{job="nightjar", instance="m1"}
+        values: 7x55
+    alert_rule_test:
+      - { alertname: NightjarStandbyPromotionStuck, eval_time: 21m, exp_alerts: [] }
+      - alertname: NightjarStandbyPromotionStuck
+        eval_time: 23m
+        exp_alerts:
+          - exp_labels: { job: nightjar, severity: critical }
+            exp_annotations:
+              summary: The promotion of nightjar does not end, so neither cluster may accept writes.
+              runbook: docs/operating/runbook.md#a-promotion-is-not-finished
+      - { alertname: NightjarStandbyLeasesHeld, eval_time: 39m, exp_alerts: [] }
+      - alertname: NightjarStandbyLeasesHeld
+        eval_time: 41m
+        exp_alerts:
+          - exp_labels: { job: nightjar, severity: warning }
+            exp_annotations:
+              summary: Leases of nightjar do not expire, because its former source is not known to be stopped.
+              runbook: docs/operating/runbook.md#a-promotion-is-not-finished
+
+  - name: a write at the former source alerts at once
+    interval: 1m
+    input_series:
+      - series: nightjar_standby_conflict{job="nightjar", instance="m1"}
+        values: 0 1
+    alert_rule_test:
+      - { alertname: NightjarStandbyConflict, eval_time: 0m, exp_alerts: [] }
+      - alertname: NightjarStandbyConflict
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { job: nightjar, severity: critical }
+            exp_annotations:
+              summary: The former source of nightjar has accepted writes that were not copied.
+              runbook: docs/operating/runbook.md#the-former-source-has-accepted-writes
+
   - name: a new rejection alerts, but old ones do not
     interval: 1m
     input_series:

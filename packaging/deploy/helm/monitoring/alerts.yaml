@@ -176,6 +176,86 @@ groups:
           summary: The backup archive of {{ $labels.job }} holds changes from another server.
           runbook: docs/operating/runbook.md#the-backup-has-forked
 
+      - alert: NightjarStandbyHalted
+        expr: max by (job) (nightjar_standby_state{job=~".*nightjar.*", state="halted"}) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: The standby {{ $labels.job }} has stopped following its source for good.
+          runbook: docs/operating/runbook.md#a-standby-has-halted
+
+      - alert: NightjarStandbyBootstrapping
+        expr: min by (job) (nightjar_standby_state{job=~".*nightjar.*", state="bootstrapping"}) == 1
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: The standby {{ $labels.job }} has had no data for 30 minutes.
+          runbook: docs/operating/runbook.md#a-standby-is-behind
+
+      - alert: NightjarStandbySourceDown
+        expr: |-
+          max by (job) (nightjar_standby_source_up{job=~".*nightjar.*"}) == 0
+          and max by (job) (nightjar_standby_state{job=~".*nightjar.*", state="following"}) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The standby {{ $labels.job }} cannot follow its source.
+          runbook: docs/operating/runbook.md#a-standby-is-behind
+
+      # Only the leader knows the exact lag.
+      - alert: NightjarStandbyLagging
+        expr: |-
+          max by (job) (nightjar_standby_lag_seconds{job=~".*nightjar.*"} and etcd_server_is_leader{job=~".*nightjar.*"} == 1) > 10
+          and max by (job) (nightjar_standby_source_up{job=~".*nightjar.*"}) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The standby {{ $labels.job }} is more than ten seconds behind its source.
+          runbook: docs/operating/runbook.md#a-standby-is-behind
+
+      # The interval is 300 times the duration of a hash, which makes hours for a large store.
+      - alert: NightjarStandbyUnverified
+        expr: |-
+          time() - max by (job) (nightjar_standby_verified_timestamp_seconds{job=~".*nightjar.*"}) > 6 * 3600
+          and max by (job) (nightjar_standby_source_up{job=~".*nightjar.*"}) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The standby {{ $labels.job }} has not compared hashes with its source for six hours.
+          runbook: docs/operating/runbook.md#a-standby-is-behind
+
+      - alert: NightjarStandbyPromotionStuck
+        expr: min by (job) (nightjar_standby_state{job=~".*nightjar.*", state="promoting"}) == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: The promotion of {{ $labels.job }} does not end, so neither cluster may accept writes.
+          runbook: docs/operating/runbook.md#a-promotion-is-not-finished
+
+      - alert: NightjarStandbyLeasesHeld
+        expr: |-
+          min by (job) (nightjar_standby_held_leases{job=~".*nightjar.*"}) > 0
+          and max by (job) (nightjar_standby_state{job=~".*nightjar.*", state="promoted"}) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Leases of {{ $labels.job }} do not expire, because its former source is not known to be stopped.
+          runbook: docs/operating/runbook.md#a-promotion-is-not-finished
+
+      - alert: NightjarStandbyConflict
+        expr: max by (job) (nightjar_standby_conflict{job=~".*nightjar.*"}) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: The former source of {{ $labels.job }} has accepted writes that were not copied.
+          runbook: docs/operating/runbook.md#the-former-source-has-accepted-writes
+
       - alert: NightjarWatcherLagging
         expr: nightjar_watch_lag_revisions{job=~".*nightjar.*", quantile="1"} > 1000
         for: 5m

@@ -107,6 +107,7 @@ class MonitoringTest {
     void alerts_and_dashboard_use_only_exported_metrics_and_labels(@TempDir Path directory) {
         try (ServerUnderTest member = ServerKind.CLUSTER.newServer(directory, List.of())) {
             member.start();
+            String standby = metricsOfStandby(member, directory.resolve("standby"));
             // Some series appear only during an alarm, or after the first request or ping to a peer has been recorded.
             post(member, "/v3/kv/put", "{\"key\":\"a2V5\"}");
             post(member, "/v3/maintenance/alarm", "{\"action\":\"ACTIVATE\",\"memberID\":1,\"alarm\":\"NOSPACE\"}");
@@ -114,9 +115,18 @@ class MonitoringTest {
             assertThatCode(() -> Await.until(
                             "all series are exported",
                             Duration.ofMinutes(1),
-                            () -> missingSeries(member).isEmpty()))
-                    .as(() -> "missing: " + missingSeries(member))
+                            () -> missingSeries(member, standby).isEmpty()))
+                    .as(() -> "missing: " + missingSeries(member, standby))
                     .doesNotThrowAnyException();
+        }
+    }
+
+    /** Only a standby exports its state. */
+    private static String metricsOfStandby(ServerUnderTest source, Path directory) {
+        List<String> flags = List.of("--standby-of=http://" + source.endpoint());
+        try (ServerUnderTest standby = ServerKind.NIGHTJAR.newServer(directory, flags)) {
+            standby.start();
+            return ServerHttp.get(standby, "/metrics").body();
         }
     }
 
@@ -125,8 +135,8 @@ class MonitoringTest {
                 .isEqualTo(200);
     }
 
-    private static List<String> missingSeries(ServerUnderTest member) {
-        String exposition = ServerHttp.get(member, "/metrics").body();
+    private static List<String> missingSeries(ServerUnderTest member, String standby) {
+        String exposition = ServerHttp.get(member, "/metrics").body() + standby;
         return Stream.concat(Query.ofAlerts().stream(), Query.ofDashboard().stream())
                 .flatMap(query -> query.missingFrom(exposition).stream())
                 .toList();
