@@ -65,6 +65,18 @@ backup:
   retention: 7d
   restore: if-exists # when all voters are empty: never, if-exists or always
 
+# Makes a new release a read-only standby of an etcd or Nightjar cluster, until it is promoted. Users and passwords come
+# from the source, so auth.rbac must be unset. A standby never restores a backup.
+standby:
+  endpoints: [] # the source's client URLs, such as https://etcd-0.etcd:2379
+  existingSecret: "" # the files for TLS to the source
+  caFilename: ca.crt # empty for a public CA
+  certFilename: "" # a client certificate, such as tls.crt
+  certKeyFilename: "" # its key, such as tls.key
+  user: "" # needs the root role at the source; the chart's hooks also log in with it
+  passwordSecret: ""
+  passwordSecretKey: password
+
 # Kubernetes does not allow changing these after the installation.
 persistence:
   enabled: true # otherwise a member loses its data with its pod

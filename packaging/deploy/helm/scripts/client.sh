@@ -8,7 +8,7 @@ ctl() { # ctl ENDPOINT ARGUMENT...
     shift
     if [ -f /etc/nightjar/auth/password ]; then
       ETCDCTL_PASSWORD=$(cat /etc/nightjar/auth/password)
-      export ETCDCTL_USER=root ETCDCTL_PASSWORD
+      export ETCDCTL_USER="$ROOT_USER" ETCDCTL_PASSWORD
     fi
     case $ETCDCTL_ENDPOINTS in https:*)
       if [ -f "$CA_FILE" ]; then export ETCDCTL_CACERT="$CA_FILE"; fi

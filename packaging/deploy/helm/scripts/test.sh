@@ -13,7 +13,13 @@ if [ "$(echo "$members" | grep -c ', false$')" != "$VOTERS" ]; then
 fi
 
 # A lease is replicated like a key, but no watcher sees it, and it expires by itself.
-ctl "$SERVICE_URL" lease grant 5
+if ! granted=$(ctl "$SERVICE_URL" lease grant 5 2>&1); then
+  case $STANDBY:$granted in
+    true:*"read-only standby"*) granted="The standby rejects writes." ;;
+    *) echo "$granted" && exit 1 ;;
+  esac
+fi
+echo "$granted"
 
 if [ "$AUTHENTICATION" = true ]; then
   ctl "$SERVICE_URL" auth status | grep 'Status: true' || { echo "Authentication is disabled." && exit 1; }

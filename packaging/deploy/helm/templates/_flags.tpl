@@ -41,13 +41,29 @@
 {{- if include "nightjar.authentication" $root }}
 --root-password-file=/etc/nightjar/auth/password
 {{- end }}
+{{- with $values.standby }}
+{{- if .endpoints }}
+--standby-of={{ join "," .endpoints }}
+{{- end }}
+{{- if and .existingSecret .caFilename }}
+--standby-cacert=/etc/nightjar/source/{{ .caFilename }}
+{{- end }}
+{{- if .certFilename }}
+--standby-cert=/etc/nightjar/source/{{ .certFilename }}
+--standby-key=/etc/nightjar/source/{{ .certKeyFilename }}
+{{- end }}
+{{- if .user }}
+--standby-user={{ .user }}
+--standby-password-file=/etc/nightjar/auth/password
+{{- end }}
+{{- end }}
 {{- if eq (last .) "replica" }}
 --read-replica
 {{- else if $values.backup.url }}
 --backup-url={{ $values.backup.url }}
 --backup-interval={{ $values.backup.interval }}
 --backup-retention={{ $values.backup.retention }}
---backup-restore={{ $values.backup.restore }}
+--backup-restore={{ empty $values.standby.endpoints | ternary $values.backup.restore "never" }}
 {{- if $values.backup.encryptionKeySecret }}
 --backup-key-file=/etc/nightjar/backup/backup.key
 {{- end }}

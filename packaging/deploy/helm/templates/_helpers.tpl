@@ -67,8 +67,13 @@ labels: {{- merge dict (slice . 2 | first | default dict) $labels $root.Values.c
 http{{ if .Values.auth.peer.secureTransport }}s{{ end }}
 {{- end }}
 
+{{/* The password of a user with the root role. A standby copies the user with which it logs in at its source. */}}
 {{- define "nightjar.rootSecret" -}}
-{{ tpl .Values.auth.rbac.existingSecret . | default (include "nightjar.fullname" .) }}
+{{ tpl (.Values.standby.passwordSecret | default .Values.auth.rbac.existingSecret) . | default (include "nightjar.fullname" .) }}
+{{- end }}
+
+{{- define "nightjar.rootSecretKey" -}}
+{{ empty .Values.standby.user | ternary .Values.auth.rbac.existingSecretPasswordKey .Values.standby.passwordSecretKey }}
 {{- end }}
 
 {{- define "nightjar.clientSecret" -}}

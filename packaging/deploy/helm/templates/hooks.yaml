@@ -52,6 +52,8 @@ containers:
         "SCHEME" (include "nightjar.clientScheme" .)
         "SERVICE_URL" (include "nightjar.serviceUrl" .)
         "AUTHENTICATION" (include "nightjar.authentication" .)
+        "ROOT_USER" (.Values.standby.user | default "root")
+        "STANDBY" (not (empty .Values.standby.endpoints))
         "VOTERS" .Values.replicaCount
         "READ_REPLICAS" (int .Values.readReplicas.replicaCount)
         "CA_FILE" (print "/etc/nightjar/client/" .Values.auth.client.caFilename)
@@ -81,7 +83,7 @@ volumes:
       secretName: {{ include "nightjar.rootSecret" . }}
       optional: true
       items:
-        - key: {{ quote .Values.auth.rbac.existingSecretPasswordKey }}
+        - key: {{ include "nightjar.rootSecretKey" . | quote }}
           path: password
 {{- end }}
 {{- end }}

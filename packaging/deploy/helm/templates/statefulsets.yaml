@@ -21,8 +21,11 @@
 {{- if eq (include "nightjar.clientScheme" $root) "https" }}
 {{- $_ := set $secrets "client" (include "nightjar.clientSecret" $root) }}
 {{- end }}
-{{- if include "nightjar.authentication" $root }}
+{{- if or (include "nightjar.authentication" $root) $values.standby.user }}
 {{- $_ := set $secrets "auth" (include "nightjar.rootSecret" $root) }}
+{{- end }}
+{{- with $values.standby.existingSecret }}
+{{- $_ := set $secrets "source" (tpl . $root) }}
 {{- end }}
 {{- if and $voter $values.backup.encryptionKeySecret }}
 {{- $_ := set $secrets "backup" (tpl $values.backup.encryptionKeySecret $root) }}
@@ -135,7 +138,7 @@ spec:
             secretName: {{ $secret }}
             {{- if eq $directory "auth" }}
             items:
-              - key: {{ quote $values.auth.rbac.existingSecretPasswordKey }}
+              - key: {{ include "nightjar.rootSecretKey" $root | quote }}
                 path: password
             {{- end }}
         {{- end }}

@@ -27,6 +27,27 @@
 {{- fail "auth.rbac takes either rootPassword or existingSecret" }}
 {{- end }}
 
+{{- with .Values.standby }}
+{{- if and (not .endpoints) (or .existingSecret .certFilename .user) }}
+{{- fail "the other values of standby need standby.endpoints" }}
+{{- end }}
+{{- if and .endpoints (include "nightjar.authentication" $) }}
+{{- fail "a standby gets its users from the source: set auth.rbac only after the promotion, when you remove standby" }}
+{{- end }}
+{{- if and .endpoints (eq $.Values.backup.restore "always") }}
+{{- fail "a standby gets its data from the source, so backup.restore cannot be always" }}
+{{- end }}
+{{- if ne (empty .user) (empty .passwordSecret) }}
+{{- fail "standby.user and standby.passwordSecret need each other" }}
+{{- end }}
+{{- if or (ne (empty .certFilename) (empty .certKeyFilename)) (and .certFilename (not .existingSecret)) }}
+{{- fail "a client certificate for the source needs standby.existingSecret, certFilename and certKeyFilename" }}
+{{- end }}
+{{- if and .user (not $peer.secureTransport) }}
+{{- fail "a standby of a source with authentication needs auth.peer.secureTransport" }}
+{{- end }}
+{{- end }}
+
 {{- with .Values.backup }}
 {{- if and (not .url) (or .existingSecret .encryptionKeySecret (eq .restore "always")) }}
 {{- fail "the backup needs backup.url" }}

@@ -16,6 +16,7 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
 import dev.nightjar.verify.driver.Commands;
 import dev.nightjar.verify.driver.Helm;
+import dev.nightjar.verify.driver.ToolCache;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -34,6 +35,7 @@ class ChartTest {
     private static final String MANIFEST = "packaging/deploy/kubernetes/nightjar.yaml";
     private static final String ALERTS =
             "--set=metrics.serviceMonitor.enabled=true,metrics.prometheusRule.enabled=true";
+    private static final String STANDBY = "--values=" + ToolCache.clients().resolve("helm/standby.yaml");
     private static final String CERT_MANAGER =
             "--set=auth.client.certManager.enabled=true,auth.peer.certManager.enabled=true";
 
@@ -69,6 +71,43 @@ class ChartTest {
     void rejects_values_that_would_not_work(String values, String message) {
         // The first line has the command, which repeats the values.
         assertThatThrownBy(() -> render("--set=" + values)).hasMessageFindingMatch("(?s)\\nError: .*" + message);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+        standby.endpoints={etcd:2379}    | does not match pattern
+        standby.endpoints=null           | need standby.endpoints
+        auth.rbac.create=true            | gets its users from the source
+        backup.restore=always            | cannot be always
+        standby.passwordSecret=          | need each other
+        standby.certKeyFilename=         | a client certificate for the source needs
+        auth.peer.secureTransport=false  | needs auth.peer.secureTransport
+        """)
+    void rejects_values_that_would_not_work_on_a_standby(String value, String message) {
+        assertThatThrownBy(() -> render(STANDBY, "--set=" + value))
+                .hasMessageFindingMatch("(?s)\\nError: .*" + message);
+    }
+
+    @Test
+    void standby_has_the_credentials_for_its_source_and_restores_no_backup() {
+        List<JsonObject> objects = render(STANDBY);
+        String password = "\"items\":[{\"key\":\"password\",\"path\":\"password\"}]";
+
+        assertThat(ofKind(objects, "StatefulSet")).hasSize(2).allSatisfy(members -> {
+            assertThat(command(members))
+                    .contains(
+                            "--standby-of=https://etcd-0:2379,https://etcd-1:2379",
+                            "--standby-cacert=/etc/nightjar/source/ca.crt",
+                            "--standby-cert=/etc/nightjar/source/tls.crt",
+                            "--standby-key=/etc/nightjar/source/tls.key",
+                            "--standby-user=standby",
+                            "--standby-password-file=/etc/nightjar/auth/password")
+                    .noneMatch(flag -> flag.startsWith("--root-password-file"));
+            assertThat(members.toString()).contains("\"etcd-tls\"", "\"etcd-password\"," + password);
+        });
+        assertThat(command(ofKind(objects, "StatefulSet").getFirst())).contains("--backup-restore=never");
+        assertThat(only(objects, "Job").toString())
+                .contains("{\"name\":\"ROOT_USER\",\"value\":\"standby\"}", "\"etcd-password\"", password);
     }
 
     @ParameterizedTest
