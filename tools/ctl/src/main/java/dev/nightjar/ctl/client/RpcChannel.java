@@ -46,7 +46,14 @@ final class RpcChannel extends Channel {
     static final CallOptions.Key<Boolean> REQUIRE_LEADER = CallOptions.Key.createWithDefault("hasleader", false);
 
     private static final Set<String> IDEMPOTENT_METHODS = Set.of(
-            "Range", "MemberList", "LeaseLeases", "LeaseTimeToLive", "Status", "FindRevision", "Log", "DescribeStandby");
+            "Range",
+            "MemberList",
+            "LeaseLeases",
+            "LeaseTimeToLive",
+            "Status",
+            "FindRevision",
+            "Log",
+            "DescribeStandby");
 
     /** The keys and values of a larger response refer to its bytes, because the heap may not hold them twice. */
     private static final int MAX_COPIED_BYTES = 32 << 20;

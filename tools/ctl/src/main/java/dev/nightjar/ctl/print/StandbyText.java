@@ -49,7 +49,9 @@ public final class StandbyText {
         StandbyStatus status = response.getStandby();
         List<String> lines = new ArrayList<>();
         lines.add("Promoted " + promotedAfter(status) + "."
-                + (response.getPauseMs() > 0 ? " Writes were paused for " + duration(response.getPauseMs()) + "." : ""));
+                + (response.getPauseMs() > 0
+                        ? " Writes were paused for " + duration(response.getPauseMs()) + "."
+                        : ""));
         if (!status.getConflict().isEmpty()) {
             lines.add("Conflict: " + printable(status.getConflict()));
         }

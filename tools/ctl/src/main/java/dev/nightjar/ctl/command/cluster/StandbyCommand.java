@@ -88,7 +88,8 @@ public final class StandbyCommand extends CommandGroup {
     private static List<String> plan(StandbyStatus status, boolean force) {
         return switch (status.getState()) {
             case BOOTSTRAPPING ->
-                throw new CtlException(ExitCode.ERROR, "the standby has no data yet; see 'nightjar ctl standby status'");
+                throw new CtlException(
+                        ExitCode.ERROR, "the standby has no data yet; see 'nightjar ctl standby status'");
             case FOLLOWING, PROMOTING -> force ? StandbyText.forcedPlan(status) : StandbyText.plan(status);
             case HALTED -> {
                 if (!force) {
