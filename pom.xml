@@ -24,6 +24,7 @@
     <module>server/consensus</module>
     <module>server/core</module>
     <module>server/backup</module>
+    <module>server/standby</module>
     <module>server/server</module>
     <module>tools/cli-support</module>
     <module>server/launcher</module>
@@ -180,6 +181,11 @@
       <dependency>
         <groupId>dev.nightjar</groupId>
         <artifactId>nightjar-backup</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-standby</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -34,6 +34,10 @@
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-standby</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-consensus</artifactId>
     </dependency>
     <dependency>

@@ -33,6 +33,7 @@ import dev.nightjar.core.auth.AuthSnapshot;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.auth.LoginListener;
 import dev.nightjar.core.backup.RestoreSource;
+import dev.nightjar.core.backup.StagingDirectory;
 import dev.nightjar.core.backup.StoreRestore;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.KvView;
@@ -112,7 +113,14 @@ final class TestMember implements AutoCloseable {
         store = MvccStore.open(openLog(directory), leases);
         registries = new Registries(store, leases, LoginListener.NONE);
         WatchableStore watches = new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE);
-        applier = new Applier(store, watches, registries, ResponseBudget.UNLIMITED, Applier.ApplyObserver.NONE);
+        applier = new Applier(
+                store,
+                watches,
+                registries,
+                ResponseBudget.UNLIMITED,
+                Applier.ApplyObserver.NONE,
+                new StagingDirectory(
+                        FileSystem.real(), directory.resolve("standby"), SegmentLog.SEGMENT_BYTES, () -> 2));
     }
 
     MvccStore store() {

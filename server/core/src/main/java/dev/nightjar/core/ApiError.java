@@ -69,6 +69,7 @@ public enum ApiError {
                     + " give it as much as the others"),
     TOO_MANY_REPLICAS(9, "nightjar: too many read replicas in cluster; remove one or raise --max-read-replicas"),
     REPLICA_NOT_PROMOTABLE(9, "nightjar: a read replica cannot be promoted; remove it and add a new member instead"),
+    STANDBY(9, "nightjar: this cluster is a read-only standby"),
     NOT_LEADER(9, "etcdserver: not leader"),
     BAD_TRANSFEREE(9, "etcdserver: bad leader transferee"),
     LEASE_TTL_TOO_LARGE(11, "etcdserver: too large lease TTL"),
@@ -82,6 +83,8 @@ public enum ApiError {
     TIMEOUT_LEADER_FAILED(14, "etcdserver: request timed out, possibly due to previous leader failure"),
     TIMEOUT_CONNECTION_LOST(14, "etcdserver: request timed out, possibly due to connection lost"),
     UNHEALTHY_CLUSTER(14, "etcdserver: unhealthy cluster"),
+    STANDBY_BOOTSTRAPPING(14, "nightjar: the standby has not copied its source yet; see 'nightjar ctl standby status'"),
+    STANDBY_NOT_FOLLOWING(14, "nightjar: the standby is not following its source; only serializable reads are served"),
     CORRUPT(15, "etcdserver: corrupt cluster"),
     INVALID_AUTH_TOKEN(16, "etcdserver: invalid auth token");
 

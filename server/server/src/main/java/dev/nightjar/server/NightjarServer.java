@@ -21,6 +21,7 @@ import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.server.node.Node;
 import dev.nightjar.server.peer.PeerConnections;
 import dev.nightjar.server.trace.Tracing;
+import dev.nightjar.standby.Standby;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.inprocess.InProcessChannel;
 import dev.nightjar.wire.server.WireServer;
@@ -62,6 +63,7 @@ public final class NightjarServer implements AutoCloseable {
     private final @Nullable Tracing tracing;
     private final @Nullable AuditLog auditLog;
     private final @Nullable BackupCoordinator backup;
+    private final Standby standby;
     private final Supervisor supervisor = Supervisor.current();
 
     /** Guards {@link #closed}, and is held for the whole shutdown. */
@@ -70,11 +72,12 @@ public final class NightjarServer implements AutoCloseable {
     private boolean closed;
     private volatile boolean backupIncomplete;
 
-    /** The optional outputs of a server; null if disabled. */
-    record Exporters(
+    /** The parts that most servers do without; null or idle if disabled. */
+    record Extras(
             @Nullable Tracing tracing,
             @Nullable AuditLog auditLog,
-            @Nullable BackupCoordinator backup) {}
+            @Nullable BackupCoordinator backup,
+            Standby standby) {}
 
     /** The metrics ports and their health checks, which outlast the client ports. */
     record Monitoring(WireServer listener, NodeHealth health) {}
@@ -87,7 +90,7 @@ public final class NightjarServer implements AutoCloseable {
             PeerListener peerListener,
             ClientListener clientListener,
             Monitoring monitoring,
-            Exporters exporters) {
+            Extras extras) {
         this.config = config;
         this.loops = loops;
         this.node = node;
@@ -96,9 +99,10 @@ public final class NightjarServer implements AutoCloseable {
         this.clientListener = clientListener;
         this.metricsListener = monitoring.listener();
         this.health = monitoring.health();
-        this.tracing = exporters.tracing();
-        this.auditLog = exporters.auditLog();
-        this.backup = exporters.backup();
+        this.tracing = extras.tracing();
+        this.auditLog = extras.auditLog();
+        this.backup = extras.backup();
+        this.standby = extras.standby();
     }
 
     /** Starts loading the server's libraries in the background, which speeds up a later {@link #start}. Optional. */
@@ -248,6 +252,7 @@ public final class NightjarServer implements AutoCloseable {
             health::onClientPortsClosing,
             node.leaseClock::stop,
             node::failCompactionWaiters,
+            standby::close,
             stopClients,
             () -> supervisor.await(metricsListener.shutdown(Duration.ZERO)),
             tracing == null ? () -> {} : tracing::close,

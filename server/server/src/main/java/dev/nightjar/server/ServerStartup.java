@@ -13,6 +13,7 @@ import dev.nightjar.common.Supervisor;
 import dev.nightjar.common.fs.FileErrors;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.core.cluster.StandbyRegistry;
 import dev.nightjar.core.watch.model.WatchLimits;
 import dev.nightjar.server.audit.AuditFile;
 import dev.nightjar.server.audit.AuditLog;
@@ -69,10 +70,14 @@ import dev.nightjar.server.node.datadir.MemberRemovedException;
 import dev.nightjar.server.node.datadir.UnusableFilesException;
 import dev.nightjar.server.node.handshake.MemberLostException;
 import dev.nightjar.server.node.maintenance.CompactionSettings;
+import dev.nightjar.server.node.standby.StandbyHost;
+import dev.nightjar.server.node.standby.StandbyRouter;
 import dev.nightjar.server.peer.PeerConnections;
 import dev.nightjar.server.peer.PeerNetwork;
 import dev.nightjar.server.security.token.TokenProvider;
 import dev.nightjar.server.trace.Tracing;
+import dev.nightjar.standby.Standby;
+import dev.nightjar.standby.StandbyConfig;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.RawHandler;
@@ -91,6 +96,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -105,6 +112,8 @@ final class ServerStartup {
 
     /** Interval for evicting expired tokens and reloading changed JWT keys. */
     private static final Duration TOKEN_MAINTENANCE_INTERVAL = Duration.ofSeconds(1);
+
+    private static final long STATE_POLL_MILLIS = 500;
 
     private final ServerConfig config;
     private final Metrics metrics;
@@ -161,6 +170,8 @@ final class ServerStartup {
         rollback.push(connections::close);
         Node node = startNode(bootstrap, loops, connections, addresses, tokens);
         BackupCoordinator backup = newBackup(node);
+        Standby standby = newStandby(node);
+        StandbyRouter standbyRouter = routeStandby(node, standby);
         var maxConnections = ResourceBudget.Connections.ofFreeDescriptors();
         ResourcePool peerPool = config.budget().newPeerPool();
         node.pool.setLimit(Resource.DESCRIPTORS, maxConnections.clients());
@@ -179,18 +190,19 @@ final class ServerStartup {
         awaitCluster(node, enterCluster(node, loops));
         addresses.enableConnections(node.identityCheck);
         enableAuth(node, rootPassword);
+        startStandby(node, standby);
 
         // Serve clients.
         Tracing tracing = startTracing();
         ClientServices services = new ClientServices(
                 config,
                 node,
-                tokens,
+                new ClientServices.Tokens(tokens, environment.rootToken()),
                 metrics,
                 calls,
                 loops.all().getFirst(),
                 new ClientServices.Hooks((method, handler) -> decorate(method, handler, tracing), auditLog),
-                environment.rootToken());
+                standbyRouter);
         HttpHandler http = clientHandler(node, monitoring, services.gateway());
         health.onClientPortsOpening();
         ClientListener clients = ClientListener.open(config, loops, node.pool, services, http);
@@ -205,15 +217,68 @@ final class ServerStartup {
                 peers,
                 clients,
                 new NightjarServer.Monitoring(metricsListener, health),
-                new NightjarServer.Exporters(tracing, auditLog, backup));
+                new NightjarServer.Extras(tracing, auditLog, backup, standby));
         rollback.clear();
         rollback.push(server::abort);
 
         publishBoundPorts(node, server);
         if (backup != null) {
-            backup.start();
+            // An empty standby would upload an empty history.
+            once(node, () -> !node.registries.standby().isBootstrapping(), backup::start);
         }
         return server;
+    }
+
+    /** Runs an action now if a condition of the replicated state holds, and otherwise on the ticker once it does. */
+    private static void once(Node node, BooleanSupplier condition, Runnable action) {
+        if (condition.getAsBoolean()) {
+            action.run();
+        } else if (!node.threads.tasks.isClosed()) {
+            var _ = node.threads.ticker.schedule(
+                    () -> once(node, condition, action), STATE_POLL_MILLIS, TimeUnit.MILLISECONDS);
+        }
+    }
+
+    private Standby newStandby(Node node) {
+        var limits = new StandbyHost.Limits(config.storage().quotaBytes(), config.budget(), node.diskReserve);
+        var host = new StandbyHost(
+                node.store,
+                node.registries,
+                node.raft,
+                node.writes,
+                limits,
+                node.standbyDirectory(),
+                Version.ETCD,
+                node.clock::millis);
+        Standby standby = new Standby(config.standby(), host);
+        rollback.push(standby::close);
+        return standby;
+    }
+
+    private StandbyRouter routeStandby(Node node, Standby standby) {
+        var router = new StandbyRouter(
+                standby,
+                node.registries.standby(),
+                node.raft,
+                node.queries,
+                node.threads.tasks,
+                node.reads.barrier().timeout());
+        node.reads.barrier().setSource(router);
+        return router;
+    }
+
+    /** A member without the flag also leads a standby, if only to say so or to promote it by force. */
+    private void startStandby(Node node, Standby standby) throws StartupException {
+        StandbyRegistry registry = node.registries.standby();
+        StandbyConfig flags = config.standby();
+        if (flags != null) {
+            awaitCluster(node, StandbyStartup.begin(flags, node.writes, node.threads));
+            StandbyStartup.requireStandby(registry, config.member().dataDir());
+        }
+        once(node, registry::exists, () -> {
+            NodeMetrics.bindStandby(metrics, standby, flags != null);
+            standby.start();
+        });
     }
 
     /** An advertised port 0 can be resolved only once the client port is bound. */
@@ -295,6 +360,9 @@ final class ServerStartup {
         ServerConfig.Member member = config.member();
         MemberInitializer.raiseTermOfRestore(
                 member.dataDir(), member.walDir(), environment.clock().millis());
+        if (config.standby() != null) {
+            StandbyStartup.requireNoEtcdData(member.dataDir());
+        }
         Bootstrapper.importEtcdData(config);
         Bootstrap bootstrap;
         if (config.cluster().isAuto()) {

@@ -14,13 +14,13 @@ import java.net.InetAddress;
 import java.util.concurrent.TimeUnit;
 
 /** Creates TCP connections that share one event loop. Thread-safe. */
-final class NettyConnector implements Connector {
+public final class NettyConnector implements Connector {
     private final EventLoopGroup eventLoop = new MultiThreadIoEventLoopGroup(
             1, new DefaultThreadFactory("nightjar-client", true), NioIoHandler.newFactory());
     private final MemberConnection.Settings settings;
     private final CallbackThreads threads;
 
-    NettyConnector(MemberConnection.Settings given, CallbackThreads threads) {
+    public NettyConnector(MemberConnection.Settings given, CallbackThreads threads) {
         this.threads = threads;
         settings = new MemberConnection.Settings(
                 given.tls(),

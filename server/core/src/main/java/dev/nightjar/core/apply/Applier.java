@@ -16,6 +16,7 @@ import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.api.internal.StandbyCommand;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.CommandCodec.Command;
@@ -88,6 +89,7 @@ public final class Applier {
     private final AlarmRegistry alarms;
     private final Lessor lessor;
     private final KvApplier kv;
+    private final StandbyApplier standby;
     private final OperationCounts counts = new OperationCounts();
     private final ResponseBudget budget;
     private final ApplyObserver observer;
@@ -95,13 +97,19 @@ public final class Applier {
     /** The highest revision compacted by the current batch, or -1. */
     private long compactingRevision = -1;
 
+    // The current entry, and the last one that is complete.
+    private long term;
+    private long previousIndex;
+    private long previousTerm;
+
     public Applier(
             MvccStore store,
             WatchableStore watches,
             Registries registries,
             ResponseBudget budget,
-            ApplyObserver observer) {
-        this(store, watches, registries, budget, observer, KvApplier.MAX_ENTRY_GROWTH_BYTES);
+            ApplyObserver observer,
+            StagingArea staging) {
+        this(store, watches, registries, budget, observer, staging, KvApplier.MAX_ENTRY_GROWTH_BYTES);
     }
 
     Applier(
@@ -110,6 +118,7 @@ public final class Applier {
             Registries registries,
             ResponseBudget budget,
             ApplyObserver observer,
+            StagingArea staging,
             long maxGrowthBytes) {
         this.store = store;
         this.watches = watches;
@@ -119,10 +128,25 @@ public final class Applier {
         this.alarms = registries.alarms();
         this.lessor = registries.lessor();
         this.kv = new KvApplier(store, lessor, counts, maxGrowthBytes);
+        this.standby = new StandbyApplier(store, registries, kv, staging, new StandbyApplier.Target() {
+            @Override
+            public @Nullable ApiError compact(long revision) {
+                return Applier.this.compact(revision).errorOrNull();
+            }
+
+            @Override
+            public void install(Path checkpoint) throws IOException {
+                if (previousIndex > store.appliedIndex()) {
+                    publish(previousIndex, previousTerm);
+                }
+                replaceState(checkpoint);
+            }
+        });
     }
 
     /** Announces the log entry that is applied next, which may start an epoch. */
     public void beginEntry(long index, long term, ByteBuffer entry) {
+        this.term = term;
         registries.epochs().beginEntry(index, term, CommandCodec.originOf(entry).number());
     }
 
@@ -164,6 +188,8 @@ public final class Applier {
                 throw new IllegalStateException("cannot decode " + command.type() + " command in the log", e);
             }
         }
+        previousIndex = index;
+        previousTerm = term;
     }
 
     private void start(long nonce, long millis) {
@@ -175,6 +201,11 @@ public final class Applier {
 
     /** Ends the batch and makes its changes readable. Watchers see them after the next {@link #wakeWatches}. */
     public void commit(long appliedIndex, long appliedTerm) {
+        publish(appliedIndex, appliedTerm);
+        standby.deleteGarbage();
+    }
+
+    private void publish(long appliedIndex, long appliedTerm) {
         watches.append(store.commit(appliedIndex, appliedTerm));
         if (compactingRevision >= 0) {
             watches.beforeCompaction(compactingRevision);
@@ -191,6 +222,11 @@ public final class Applier {
      * @throws IOException if the snapshot is corrupt or not newer; the state is then unchanged
      */
     public void install(Path snapshot) throws IOException {
+        lessor.demote();
+        replaceState(snapshot);
+    }
+
+    private void replaceState(Path snapshot) throws IOException {
         LeaseTable leases = new LeaseTable();
         store.install(snapshot, leases);
         registries.reload(leases);
@@ -199,6 +235,13 @@ public final class Applier {
             watches.beforeCompaction(store.currentCompactedRevision());
         }
         registries.epochs().reload(store::publish);
+        registries.standby().reload(); // last, because a standby serves once this says that it has data
+        standby.onInstalled();
+    }
+
+    /** Returns whether the state includes a file outside the store, so that no Raft snapshot can be taken now. */
+    public boolean isStaging() {
+        return registries.standby().staged() != null;
     }
 
     /** Notifies the watch shards. Call this after dispatching the results, so that fan-out does not delay writers. */
@@ -213,6 +256,9 @@ public final class Applier {
     private Result dispatch(long index, long millis, Command command, Reservation reservation) throws IOException {
         if (alarms.isRaised(AlarmType.CORRUPT) && isBlockedByCorruption(command.type())) {
             return new Result.Failed(ApiError.CORRUPT);
+        }
+        if (registries.standby().isReadOnly() && isClientWrite(command)) {
+            return new Result.Failed(ApiError.STANDBY);
         }
         byte[] body = command.body();
         RequestPermissions permissions = registries.permissions(command.caller());
@@ -236,6 +282,7 @@ public final class Applier {
             }
             case MEMBER_CHANGE -> changeMembers(MemberChange.decode(body));
             case DOWNGRADE -> downgrade(parse(DowngradeRequest.parser(), body));
+            case STANDBY -> okOrFailed(standby.apply(index, term, millis, parse(StandbyCommand.parser(), body)));
             case CLUSTER_VERSION -> {
                 registries.version().set(new String(body, StandardCharsets.US_ASCII));
                 yield new Result.Ok(store.currentRevision());
@@ -263,8 +310,23 @@ public final class Applier {
     private static boolean isBlockedByCorruption(CommandType type) {
         return switch (type) {
             case PUT, DELETE_RANGE, TXN, COMPACTION, LEASE_GRANT, LEASE_REVOKE, LEASE_EXPIRE -> true;
-            case MEMBER_SET, MEMBER_CHANGE, ALARM, LEASE_RENEW, LEASE_CLOCK, AUTH, DOWNGRADE, CLUSTER_VERSION -> false;
+            case MEMBER_SET,
+                    MEMBER_CHANGE,
+                    ALARM,
+                    LEASE_RENEW,
+                    LEASE_CLOCK,
+                    AUTH,
+                    DOWNGRADE,
+                    CLUSTER_VERSION,
+                    STANDBY -> false;
         };
+    }
+
+    /** Returns whether a command changes what a standby copies from its source. */
+    private static boolean isClientWrite(Command command) {
+        return command.type() == CommandType.AUTH
+                ? AuthChange.of(command.body()) != AuthChange.LOGIN
+                : isBlockedByCorruption(command.type());
     }
 
     private Result put(PutRequest put, RequestPermissions permissions, Reservation reservation) {

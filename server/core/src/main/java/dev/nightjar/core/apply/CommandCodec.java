@@ -13,6 +13,7 @@ import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.api.internal.StandbyCommand;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.CommandCodec.Command;
@@ -272,6 +273,10 @@ public final class CommandCodec {
                 yield change == AuthChange.LOGIN ? AuthChange.Login.decode(body) : change.parse(body);
             }
             case DOWNGRADE -> ProtoParser.parse(DowngradeRequest.parser(), body);
+            case STANDBY -> {
+                StandbyCommand command = ProtoParser.parse(StandbyCommand.parser(), body);
+                yield requireValid(command, command.hasBegin() ? null : ApiError.NOT_LEADER);
+            }
             case CLUSTER_VERSION, LEASE_EXPIRE, LEASE_RENEW, LEASE_CLOCK ->
                 throw new IllegalArgumentException("only the leader proposes it");
         };

@@ -38,7 +38,9 @@ public enum CommandType {
     /** Body: {@link MemberChange}. */
     MEMBER_CHANGE(14, "ConfChange"),
     /** Body: the text of a {@link dev.nightjar.core.cluster.ClusterVersion.MinorVersion} that all members support. */
-    CLUSTER_VERSION(15, "ClusterVersionSet");
+    CLUSTER_VERSION(15, "ClusterVersionSet"),
+    /** Body: StandbyCommand. */
+    STANDBY(16, "Standby");
 
     private static final CommandType[] VALUES = values();
 

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.core.apply;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.api.etcdserverpb.DeleteRangeResponse;
@@ -14,6 +15,8 @@ import dev.nightjar.api.etcdserverpb.ResponseHeader;
 import dev.nightjar.api.etcdserverpb.ResponseOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
+import dev.nightjar.api.v1.Event;
+import dev.nightjar.api.v1.KeyValue;
 import dev.nightjar.common.fs.DiskReads;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.lease.Lease;
@@ -29,10 +32,13 @@ import dev.nightjar.core.mvcc.WriteTxn.KeyVersion;
 import dev.nightjar.core.stamp.Author;
 import dev.nightjar.core.stamp.Stamp;
 import java.nio.ByteBuffer;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Applies puts, deletes and transactions to the store, and keeps lease attachments and operation counts in sync.
@@ -181,6 +187,65 @@ final class KvApplier {
                 counts.deletes.increment();
             }
             return true;
+        } finally {
+            txn.end();
+        }
+    }
+
+    /**
+     * Returns null if the events of a standby's source are the next revision, and continue the histories of their keys.
+     * etcd lets some transactions change a key twice, and then only the first change can be checked.
+     */
+    @Nullable
+    ApiError checkCopy(Iterable<Event> events) {
+        WriteTxn txn = store.begin();
+        try {
+            long revision = txn.baseRevision() + 1;
+            Set<ByteString> written = new HashSet<>();
+            boolean deleted = false;
+            for (Event event : events) {
+                KeyValue kv = event.getKv();
+                if (kv.getModRevision() != revision || kv.getKey().isEmpty()) {
+                    return ApiError.FUTURE_REVISION;
+                }
+                KeyVersion[] current = {new KeyVersion(revision, 0, 0)};
+                txn.forEachVersion(RangeQuery.of(kv.getKey().toByteArray()), found -> {
+                    current[0] = found;
+                    return false;
+                });
+                boolean continues;
+                if (event.getType() == Event.Type.DELETE) {
+                    deleted = true;
+                    continues = current[0].version() > 0 || written.contains(kv.getKey());
+                } else {
+                    continues = !written.add(kv.getKey())
+                            || (deleted && kv.getVersion() == 1)
+                            || (kv.getVersion() == current[0].version() + 1
+                                    && kv.getCreateRevision() == current[0].createRevision());
+                }
+                if (!continues) {
+                    return ApiError.KEY_NOT_FOUND;
+                }
+            }
+            return null;
+        } finally {
+            txn.end();
+        }
+    }
+
+    /** Writes a revision that has passed {@link #checkCopy}. Its leases must exist. */
+    void copy(Iterable<Event> events, Stamp stamp) {
+        WriteTxn txn = store.begin(stamp);
+        try {
+            for (Event event : events) {
+                KeyValue kv = event.getKv();
+                byte[] key = kv.getKey().toByteArray();
+                if (event.getType() == Event.Type.DELETE) {
+                    var _ = deleteKeys(txn, key, NO_END);
+                } else {
+                    putKey(txn, key, kv.getValue().asReadOnlyByteBuffer(), kv.getLease());
+                }
+            }
         } finally {
             txn.end();
         }

@@ -13,6 +13,7 @@ import dev.nightjar.core.cluster.AlarmRegistry;
 import dev.nightjar.core.cluster.ClusterVersion;
 import dev.nightjar.core.cluster.EpochRegistry;
 import dev.nightjar.core.cluster.MemberRegistry;
+import dev.nightjar.core.cluster.StandbyRegistry;
 import dev.nightjar.core.lease.Lease;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.lease.Lessor;
@@ -27,7 +28,8 @@ public record Registries(
         ClusterVersion version,
         Lessor lessor,
         AuthStore auth,
-        EpochRegistry epochs) {
+        EpochRegistry epochs,
+        StandbyRegistry standby) {
 
     /**
      * Loads the state from the store.
@@ -42,7 +44,8 @@ public record Registries(
                 new ClusterVersion(store),
                 new Lessor(store, leases),
                 new AuthStore(store, logins),
-                new EpochRegistry(store));
+                new EpochRegistry(store),
+                new StandbyRegistry(store));
     }
 
     /**

@@ -24,7 +24,9 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.Comparator;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -90,6 +92,59 @@ public final class AuthStore {
         publish(snapshot.enabled(), snapshot.revision());
     }
 
+    /**
+     * Makes a standby's auth state equal to that of its source, and revokes tokens as the single changes would have. The
+     * revision increases, to at least the source's, unless nothing differs.
+     */
+    public void replace(AuthSnapshot source) {
+        AuthSnapshot current = view.snapshot();
+        if (current.equals(new AuthSnapshot(source.enabled(), current.revision(), source.users(), source.roles()))) {
+            return;
+        }
+        long revision = Math.max(current.revision() + 1, source.revision());
+        List<String> invalidated = replaceUsers(source.users(), revision);
+        Set<String> removedRoles = new LinkedHashSet<>(roles.names());
+        for (Role role : source.roles()) {
+            removedRoles.remove(role.getName().toStringUtf8());
+            if (!role.equals(roles.get(role.getName().toStringUtf8()))) {
+                putRole(role);
+            }
+        }
+        removedRoles.forEach(this::removeRole);
+        boolean disabled = current.enabled() && !source.enabled();
+        minTokenRevision = disabled ? revision : minTokenRevision;
+        publish(source.enabled(), revision);
+        invalidated.forEach(listener::onUserInvalidated);
+        if (disabled) {
+            listener.onAllInvalidated();
+        }
+    }
+
+    /** Returns the users that were removed or have another password. */
+    private List<String> replaceUsers(List<User> next, long revision) {
+        List<String> invalidated = new ArrayList<>();
+        Set<String> removed = new LinkedHashSet<>(users.names());
+        for (User user : next) {
+            String name = user.getName().toStringUtf8();
+            removed.remove(name);
+            AuthUser known = users.get(name);
+            boolean samePassword = known != null && known.stored().getPassword().equals(user.getPassword());
+            if (known != null && !samePassword) {
+                invalidated.add(name);
+            }
+            if (known == null
+                    || !samePassword
+                    || !user.getRolesList().containsAll(known.stored().getRolesList())) {
+                users = users.with(name, writeAndRevokeTokens(user, revision));
+            } else if (!known.stored().equals(user)) {
+                putUser(user);
+            }
+        }
+        removed.forEach(this::removeUser);
+        invalidated.addAll(removed);
+        return invalidated;
+    }
+
     /** Enables authentication, if it is disabled. */
     public @Nullable ApiError enable() {
         if (view.enabled()) {
@@ -149,9 +204,7 @@ public final class AuthStore {
         if (users.get(name) == null) {
             return ApiError.USER_NOT_FOUND;
         }
-        store.removeRow(RowTypes.USER, name.getBytes(UTF_8));
-        store.removeRow(RowTypes.MIN_TOKEN_REVISION, name.getBytes(UTF_8));
-        users = users.without(name);
+        removeUser(name);
         publish();
         listener.onUserInvalidated(name);
         LOG.atInfo().addKeyValue("user-name", name).log("deleted a user");
@@ -260,8 +313,7 @@ public final class AuthStore {
         if (roles.get(name) == null) {
             return ApiError.ROLE_NOT_FOUND;
         }
-        store.removeRow(RowTypes.ROLE, name.getBytes(UTF_8));
-        roles = roles.without(name);
+        removeRole(name);
         users = users.map(user -> user.stored().getRolesList().contains(name)
                 ? writeAndRevokeTokens(withoutRole(user.stored(), name))
                 : user);
@@ -346,8 +398,22 @@ public final class AuthStore {
         users = users.with(user.getName().toStringUtf8(), writeAndRevokeTokens(user));
     }
 
+    private void removeUser(String name) {
+        store.removeRow(RowTypes.USER, name.getBytes(UTF_8));
+        store.removeRow(RowTypes.MIN_TOKEN_REVISION, name.getBytes(UTF_8));
+        users = users.without(name);
+    }
+
+    private void removeRole(String name) {
+        store.removeRow(RowTypes.ROLE, name.getBytes(UTF_8));
+        roles = roles.without(name);
+    }
+
     private AuthUser writeAndRevokeTokens(User user) {
-        long nextRevision = view.revision() + 1;
+        return writeAndRevokeTokens(user, view.revision() + 1);
+    }
+
+    private AuthUser writeAndRevokeTokens(User user, long nextRevision) {
         byte[] body = ByteBuffer.allocate(Long.BYTES).putLong(nextRevision).array();
         store.putRow(RowTypes.MIN_TOKEN_REVISION, user.getName().toByteArray(), body);
         return write(user, nextRevision);

@@ -20,6 +20,7 @@ import dev.nightjar.core.bbolt.Database;
 import dev.nightjar.core.bbolt.MalformedDatabaseException;
 import dev.nightjar.core.cluster.EpochRegistry;
 import dev.nightjar.core.cluster.Timeline;
+import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.core.mvcc.EtcdRecord.RevisionKey;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.RevisionTimes;
@@ -151,29 +152,41 @@ public final class StoreRestore implements RestoreSource {
             throws IOException {
         RevisionKey revisionKey = RevisionKey.parse(key);
         long revision = revisionKey.revision();
-        long sub = revisionKey.sub();
-        if (revision <= 0 || revision > MAX_REVISION || sub < 0 || sub > Integer.MAX_VALUE) {
-            throw new MalformedDatabaseException("the file is damaged: a change has revision " + revision + "_" + sub);
-        }
-        if (value.byteSize() == 0 && !revisionKey.tombstone()) {
+        KeyValue change = readChange(revisionKey, value);
+        if (change == null) {
             bumpedRevision = revision;
             times.addEmpty(revision);
             return;
         }
-        KeyValue change = parse(revision, value);
         Stamp stamp = stamps.find(revision);
         writer.setStamp(stamp);
         times.add(revision, stamp.millis());
         if (revisionKey.tombstone()) {
-            writer.delete(revision, (int) sub, change.getKey().toByteArray());
-        } else if (change.getModRevision() != revision
-                || change.getVersion() < 1
-                || change.getCreateRevision() < 1
-                || change.getCreateRevision() > revision) {
-            throw damaged(revision);
+            writer.delete(revision, (int) revisionKey.sub(), change.getKey().toByteArray());
         } else {
-            writer.put(revision, (int) sub, change);
+            writer.put(revision, (int) revisionKey.sub(), change);
         }
+    }
+
+    /** Validates a pair of the key bucket. Returns null for the record of a bumped revision. */
+    static @Nullable KeyValue readChange(RevisionKey key, MemorySegment value) throws MalformedDatabaseException {
+        long revision = key.revision();
+        long sub = key.sub();
+        if (revision <= 0 || revision > MAX_REVISION || sub < 0 || sub > Integer.MAX_VALUE) {
+            throw new MalformedDatabaseException("the file is damaged: a change has revision " + revision + "_" + sub);
+        }
+        if (value.byteSize() == 0 && !key.tombstone()) {
+            return null;
+        }
+        KeyValue change = parse(revision, value);
+        if (!key.tombstone()
+                && (change.getModRevision() != revision
+                        || change.getVersion() < 1
+                        || change.getCreateRevision() < 1
+                        || change.getCreateRevision() > revision)) {
+            throw damaged(revision);
+        }
+        return change;
     }
 
     private static KeyValue parse(long revision, MemorySegment value) throws MalformedDatabaseException {
@@ -205,14 +218,26 @@ public final class StoreRestore implements RestoreSource {
         }
     }
 
-    private void writeRows(RestoredState target) throws IOException {
+    /** Returns the compacted revision of the database, or -1. */
+    long compactedRevision() {
+        return compactedRevision;
+    }
+
+    /** Writes the rows that belong to the history. */
+    void writeHistoryRows(MvccStore target) {
         if (bumpedRevision != 0) {
-            target.store.putRaisedRevision(bumpedRevision);
+            target.putRaisedRevision(bumpedRevision);
         }
+        if (source != null) {
+            times.writeTo(target);
+        }
+    }
+
+    private void writeRows(RestoredState target) throws IOException {
+        writeHistoryRows(target.store);
         if (source == null) {
             return;
         }
-        times.writeTo(target.store);
         source.read(
                 Buckets.LEASE,
                 (id, lease) -> target.restoreLease(StoredLease.parse(Buckets.copyValue(Buckets.LEASE, lease))));
@@ -226,7 +251,7 @@ public final class StoreRestore implements RestoreSource {
         source.checkPages();
     }
 
-    private static AuthSnapshot readAuth(Database database) throws IOException {
+    static AuthSnapshot readAuth(Database database) throws IOException {
         boolean[] enabled = {false};
         long[] revision = {1};
         database.read(Buckets.AUTH, (key, value) -> {
@@ -267,9 +292,6 @@ public final class StoreRestore implements RestoreSource {
         /** Bounds the size of a frame, as the number of leases is unlimited. */
         private static final long FRAME_BYTES = 1 << 20;
 
-        /** Above what the API grants, and low enough for the lease clock. */
-        private static final long MAX_TTL_SECONDS = 10_000_000_000L;
-
         final MvccStore store;
         final Registries registries;
         private final long index;
@@ -286,11 +308,15 @@ public final class StoreRestore implements RestoreSource {
         void restoreLease(StoredLease stored) throws IOException {
             long id = stored.id();
             long ttl = stored.ttlSeconds();
-            if (id == 0 || ttl <= 0 || ttl > MAX_TTL_SECONDS) {
+            if (id == 0 || ttl <= 0 || ttl > Lessor.MAX_TTL_SECONDS) {
                 throw new MalformedDatabaseException("the file is damaged: lease " + Long.toHexString(id)
                         + " has an invalid ID or TTL: " + ttl + " seconds");
             }
             registries.lessor().restore(id, ttl, stored.remainingSeconds());
+            commitIfFull();
+        }
+
+        void commitIfFull() {
             if (store.uncommittedBytes() >= FRAME_BYTES) {
                 commit();
             }

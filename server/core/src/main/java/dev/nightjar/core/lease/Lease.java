@@ -28,6 +28,11 @@ public final class Lease {
     /** The deadline once the expiry is decided. */
     private static final long EXPIRING = -1;
 
+    /** The timestamps of a lease that is {@linkplain #isHeld held}. */
+    static final long HELD = -2;
+
+    static final long HELD_WITH_UNKNOWN_TTL = -3;
+
     private final Long id;
     private final long ttlSeconds;
 
@@ -69,6 +74,21 @@ public final class Lease {
     /** Returns the lease clock time of the last grant or renewal in the log. */
     public long recordedMillis() {
         return recordedMillis;
+    }
+
+    /** Returns whether the lease is a standby's copy, which does not expire until a logged renewal releases it. */
+    public boolean isHeld() {
+        return recordedMillis <= HELD;
+    }
+
+    /** Returns whether a standby has learned of the lease from a key, and its TTL is still a guess. */
+    public boolean hasUnknownTtl() {
+        return recordedMillis == HELD_WITH_UNKNOWN_TTL;
+    }
+
+    /** Takes over the keys of the lease that this one replaces. */
+    void adoptKeys(Lease replaced) {
+        keys = replaced.keys;
     }
 
     long ttlMillis() {

@@ -40,6 +40,8 @@ public final class LeaseTable implements RowTable {
     private final ConcurrentHashMap<Long, Lease> leases = new ConcurrentHashMap<>();
     private final AtomicLong attachedBytes = new AtomicLong();
     private final AtomicLong longLeases = new AtomicLong();
+    private final AtomicLong heldLeases = new AtomicLong();
+    private final AtomicLong unknownTtls = new AtomicLong();
 
     /** Returns the least heap that this many leases and attached keys take, without the bytes of the keys. */
     public static long minHeapBytes(long leases, long keys) {
@@ -121,9 +123,14 @@ public final class LeaseTable implements RowTable {
         Lease existing = find(decodeId(id));
         byte[] before = body(existing);
         if (existing != null && existing.ttlSeconds() == ttlSeconds) {
+            count(existing, -1);
             existing.record(recordedMillis);
+            count(existing, 1);
         } else {
             Lease lease = new Lease(decodeId(id), ttlSeconds, recordedMillis);
+            if (existing != null) {
+                lease.adoptKeys(existing);
+            }
             leases.put(lease.boxedId(), lease);
             count(existing, -1);
             count(lease, 1);
@@ -142,6 +149,18 @@ public final class LeaseTable implements RowTable {
         if (lease != null && lease.isLong()) {
             longLeases.addAndGet(change);
         }
+        if (lease != null && lease.isHeld()) {
+            heldLeases.addAndGet(change);
+            unknownTtls.addAndGet(lease.hasUnknownTtl() ? change : 0);
+        }
+    }
+
+    long heldCount() {
+        return heldLeases.get();
+    }
+
+    long unknownTtlCount() {
+        return unknownTtls.get();
     }
 
     boolean hasLongLeases() {

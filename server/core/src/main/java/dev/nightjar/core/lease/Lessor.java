@@ -91,6 +91,12 @@ public final class Lessor {
     /** The clock of a restored store. It exceeds every TTL, so that a partly elapsed lease has a positive timestamp. */
     private static final long RESTORED_MILLIS = 11_000_000_000_000L;
 
+    /** The TTL of a held lease until its own is known. Few are longer. */
+    private static final long UNKNOWN_TTL_SECONDS = 3600;
+
+    /** Above what the API grants, and low enough for the lease clock. */
+    public static final long MAX_TTL_SECONDS = 10_000_000_000L;
+
     private static final byte[] CLOCK_ID = {};
 
     private final MvccStore store;
@@ -177,10 +183,10 @@ public final class Lessor {
      * Adopts the leases of a newly opened store, and restores their keys and the lease clock. Called at startup and
      * after a snapshot is installed.
      *
-     * @param table the table that backs the store's lease rows; no keys may be attached yet
+     * @param table the table that backs the store's lease rows; no keys may be attached yet. Unless this member
+     *     was {@linkplain #demote demoted}, all leases must be {@linkplain Lease#isHeld held}
      */
     public void reload(LeaseTable table) {
-        demote();
         storedMillis = 0;
         for (Row row : store.rows(RowTypes.LEASE_CLOCK)) {
             storedMillis = ByteBuffer.wrap(row.body()).getLong();
@@ -220,9 +226,19 @@ public final class Lessor {
         return leases.all();
     }
 
+    /** Returns the number of leases that are {@linkplain Lease#isHeld held}. */
+    public long heldCount() {
+        return leases.heldCount();
+    }
+
+    /** Returns how many of those have an {@linkplain Lease#hasUnknownTtl unknown TTL}. */
+    public long unknownTtlCount() {
+        return leases.unknownTtlCount();
+    }
+
     /** Returns the time that a new leader or a restore would leave a lease. Depends only on the applied entries. */
     public long checkpointedMillis(Lease lease) {
-        if (!lease.isLong()) {
+        if (!lease.isLong() || lease.isHeld()) {
             return lease.ttlMillis();
         }
         long remaining = lease.recordedMillis() + UNRECORDED_MILLIS + lease.ttlMillis() - loggedMillis;
@@ -286,9 +302,8 @@ public final class Lessor {
         if (current == null || lease == null) {
             return missing(current, id);
         }
-        return mayBeRemoved(current, barrier, id)
-                ? RETRY
-                : Math.clamp((lease.deadline() - current.millis()) / 1000, 0, lease.ttlSeconds());
+        long remainingMillis = lease.isHeld() ? lease.ttlMillis() : lease.deadline() - current.millis();
+        return mayBeRemoved(current, barrier, id) ? RETRY : Math.clamp(remainingMillis / 1000, 0, lease.ttlSeconds());
     }
 
     /** A removal counts too, because a client that learns of it expects to find the keys deleted. */
@@ -303,7 +318,7 @@ public final class Lessor {
     }
 
     private static boolean needsEntry(Lease lease, long nowMillis) {
-        return lease.isLong() && nowMillis - lease.recordedMillis() > UNRECORDED_MILLIS;
+        return lease.isLong() && !lease.isHeld() && nowMillis - lease.recordedMillis() > UNRECORDED_MILLIS;
     }
 
     /**
@@ -416,8 +431,10 @@ public final class Lessor {
         demote();
         wheel.restart(loggedMillis);
         for (Lease lease : leases.all()) {
-            lease.setDeadline(loggedMillis + checkpointedMillis(lease) + graceMillis);
-            wheel.add(lease);
+            if (!lease.isHeld()) {
+                lease.setDeadline(loggedMillis + checkpointedMillis(lease) + graceMillis);
+                wheel.add(lease);
+            }
         }
         synchronized (this) {
             leadership = new Leadership(term, clock, loggedMillis, leases.hasLongLeases());
@@ -455,10 +472,23 @@ public final class Lessor {
         store(id, ttlSeconds, RESTORED_MILLIS - (elapsedMillis == 0 ? 0 : elapsedMillis + UNRECORDED_MILLIS));
     }
 
-    /** Applies a logged renewal, if the lease still exists. */
+    /** Adds a standby's copy of a lease, or corrects its TTL. It is {@linkplain Lease#isHeld held}. */
+    public void hold(long id, long ttlSeconds) {
+        store(id, Math.clamp(ttlSeconds, 1, MAX_TTL_SECONDS), Lease.HELD);
+    }
+
+    /** Like {@link #hold}, for a lease of which only the ID is known. */
+    public void holdWithUnknownTtl(long id) {
+        store(id, UNKNOWN_TTL_SECONDS, Lease.HELD_WITH_UNKNOWN_TTL);
+    }
+
+    /** Applies a logged renewal, if the lease still exists. A held lease then starts its TTL like a new one. */
     public void recordRenewal(long id, long millis) {
         Lease lease = leases.find(id);
         if (lease != null && millis > lease.recordedMillis()) {
+            if (lease.isHeld()) {
+                granted.add(lease);
+            }
             store(id, lease.ttlSeconds(), millis);
         }
     }

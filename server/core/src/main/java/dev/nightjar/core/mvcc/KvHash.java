@@ -24,8 +24,12 @@ import java.util.zip.CRC32C;
  */
 public record KvHash(int hash, long compactedRevision, long revision) {
 
-    /** Computes the hash at a revision, or at the published one for 0. Reads the whole history. */
-    static KvHash compute(ReadScope scope, long requestedRevision, BooleanSupplier canceled) {
+    /**
+     * Computes the hash at a revision, or at the published one for 0. Reads the whole history.
+     *
+     * @param minCompacted the store is hashed as if it had been compacted to at least this revision
+     */
+    static KvHash compute(ReadScope scope, long requestedRevision, long minCompacted, BooleanSupplier canceled) {
         PublishedState published = scope.published();
         RecordStore.Snapshot log;
         long revision;
@@ -33,7 +37,7 @@ public record KvHash(int hash, long compactedRevision, long revision) {
         long stamp = scope.index().lock().readLock();
         try {
             revision = requestedRevision == 0 ? published.revision() : requestedRevision;
-            compacted = published.compactedRevision();
+            compacted = Math.max(minCompacted, published.compactedRevision());
             if (revision > published.revision()) {
                 throw new FutureRevisionException();
             }

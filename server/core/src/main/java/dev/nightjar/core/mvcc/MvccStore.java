@@ -37,6 +37,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.IntPredicate;
 import java.util.function.LongConsumer;
 import java.util.function.ObjLongConsumer;
 import java.util.function.Supplier;
@@ -313,8 +314,13 @@ public final class MvccStore implements AutoCloseable {
 
     /** Like {@link #hash}, but always computed. Stores with the same history and compacted revision agree on it. */
     public KvHash computeHash(long revision, BooleanSupplier canceled) {
+        return computeHash(revision, -1, canceled);
+    }
+
+    /** Like {@link #computeHash(long, BooleanSupplier)}, as if the store had been compacted to at least a revision. */
+    public KvHash computeHash(long revision, long minCompacted, BooleanSupplier canceled) {
         try (ReadScope scope = openScope()) {
-            return KvHash.compute(scope, revision, canceled);
+            return KvHash.compute(scope, revision, minCompacted, canceled);
         }
     }
 
@@ -461,6 +467,15 @@ public final class MvccStore implements AutoCloseable {
             throw new IllegalArgumentException("row type " + type);
         }
         writeState.batch.putRow(type, id, body);
+    }
+
+    /** Adds another store's rows of some types to the current batch. */
+    public void copyRows(MvccStore source, IntPredicate types) {
+        source.rows().forEachRemaining(row -> {
+            if (types.test(row.type())) {
+                putRow(row.type(), row.id(), row.body());
+            }
+        });
     }
 
     /** Removes a metadata row, if it exists, as part of the current batch. */

@@ -20,6 +20,7 @@ import java.util.HexFormat;
  *
  * <pre>
  *   1  user name    2  common name    3  IP address (4 or 16) and port (2)    4  lease ID (8)    5  no address
+ *   6  etcd, as copied by a standby
  * </pre>
  *
  * <p>The first byte is the kind. Names are UTF-8, and numbers are big-endian.
@@ -31,9 +32,13 @@ public record Author(ByteString encoded) {
     private static final byte ADDRESS = 3;
     private static final byte LEASE = 4;
     private static final byte LOCAL = 5;
+    private static final byte STANDBY = 6;
 
     /** The author of a change whose entry names none. */
     public static final Author UNKNOWN = new Author(ByteString.EMPTY);
+
+    /** The author of a revision that a standby has copied from etcd. Its time is that of its arrival. */
+    public static final Author ETCD = of(allocate(STANDBY, 0));
 
     /** @throws IllegalArgumentException if the encoding is malformed */
     public Author {
@@ -43,7 +48,7 @@ public record Author(ByteString encoded) {
                     case USER, CERTIFICATE -> length <= MAX_NAME_BYTES;
                     case ADDRESS -> length == 4 + Short.BYTES || length == 16 + Short.BYTES;
                     case LEASE -> length == Long.BYTES;
-                    case LOCAL -> length == 0;
+                    case LOCAL, STANDBY -> length == 0;
                     default -> false;
                 };
         if (!valid) {
@@ -70,6 +75,29 @@ public record Author(ByteString encoded) {
 
     public static Author lease(long id) {
         return of(allocate(LEASE, Long.BYTES).putLong(id));
+    }
+
+    /** Reverses {@link #toMessage}. Returns {@link #UNKNOWN} for what that cannot have produced. */
+    public static Author fromMessage(dev.nightjar.api.v1.Author message) {
+        String name = message.getName();
+        try {
+            return switch (message.getKind()) {
+                case USER -> user(name);
+                case CERTIFICATE -> certificate(name);
+                case ADDRESS -> name.equals("local") ? of(allocate(LOCAL, 0)) : parseAddress(name);
+                case LEASE -> lease(HexFormat.fromHexDigitsToLong(name));
+                case STANDBY -> ETCD;
+                case KIND_UNSPECIFIED, UNRECOGNIZED -> UNKNOWN;
+            };
+        } catch (IllegalArgumentException e) {
+            return UNKNOWN;
+        }
+    }
+
+    private static Author parseAddress(String text) {
+        int colon = text.lastIndexOf(':');
+        InetAddress host = InetAddress.ofLiteral(text.substring(0, Math.max(0, colon)));
+        return address(new InetSocketAddress(host, Integer.parseInt(text.substring(colon + 1))));
     }
 
     /** Cuts a long name between two characters. */
@@ -103,6 +131,7 @@ public record Author(ByteString encoded) {
             case CERTIFICATE -> message.setKind(Kind.CERTIFICATE).setName(body.toStringUtf8());
             case ADDRESS -> message.setKind(Kind.ADDRESS).setName(formatAddress(body.asReadOnlyByteBuffer()));
             case LEASE -> message.setKind(Kind.LEASE).setName(HexFormat.of().formatHex(body.toByteArray()));
+            case STANDBY -> message.setKind(Kind.STANDBY).setName("etcd");
             default -> message.setKind(Kind.ADDRESS).setName("local");
         }
         return message.build();

@@ -15,6 +15,7 @@ import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.api.internal.StandbyCommand;
 import dev.nightjar.core.apply.AuthChange.Login;
 import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.auth.Caller;
@@ -61,6 +62,8 @@ class CommandCodecTest {
             case TXN -> txn(PUT_OP);
             case COMPACTION, MEMBER_SET, ALARM, LEASE_REVOKE, DOWNGRADE -> new byte[0];
             case LEASE_GRANT -> new LeaseCommand(1, 60, 0).encode();
+            case STANDBY ->
+                StandbyCommand.newBuilder().setBegin("http://etcd:2379").build().toByteArray();
             case AUTH -> AuthChange.LOGIN.encode(new Login("", "user").encode());
             case MEMBER_CHANGE -> new MemberChange(MemberChange.Kind.ADD, Member.getDefaultInstance(), 1).encode();
             case CLUSTER_VERSION, LEASE_EXPIRE, LEASE_RENEW, LEASE_CLOCK ->

@@ -11,6 +11,7 @@ import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.auth.LoginListener;
+import dev.nightjar.core.backup.StagingDirectory;
 import dev.nightjar.core.cluster.AlarmRegistry;
 import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.core.lease.LeaseTable;
@@ -71,7 +72,9 @@ final class TestStateMachine implements AutoCloseable {
         this.alarms = registries.alarms();
         this.lessor = registries.lessor();
         this.watches = new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE);
-        this.applier = new Applier(store, watches, registries, budget, ApplyObserver.NONE, growthLimit);
+        var staging = new StagingDirectory(
+                files, directory.resolveSibling(directory.getFileName() + "-standby"), segmentBytes, () -> 2);
+        this.applier = new Applier(store, watches, registries, budget, ApplyObserver.NONE, staging, growthLimit);
     }
 
     /** Applies one command as its own entry and commits. */

@@ -25,6 +25,7 @@ import dev.nightjar.api.etcdserverpb.MemberRemoveRequest;
 import dev.nightjar.api.etcdserverpb.MemberUpdateRequest;
 import dev.nightjar.api.etcdserverpb.MoveLeaderRequest;
 import dev.nightjar.api.v1.AddReplicaRequest;
+import dev.nightjar.api.v1.PromoteStandbyRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.server.audit.AuditEvent.Outcome;
 import io.grpc.Status;
@@ -59,6 +60,7 @@ public final class AuditPolicy {
             "MemberUpdate",
             "MemberPromote",
             "AddReplica",
+            "PromoteStandby",
             "MoveLeader",
             "Downgrade",
             "Alarm",
@@ -129,6 +131,7 @@ public final class AuditPolicy {
             case MemberAddRequest r ->
                 Map.of("peer-urls", urls(r.getPeerURLsList()), "learner", String.valueOf(r.getIsLearner()));
             case AddReplicaRequest r -> Map.of("peer-urls", urls(r.getPeerUrlsList()));
+            case PromoteStandbyRequest r -> Map.of("force", String.valueOf(r.getForce()));
             case MemberUpdateRequest r ->
                 Map.of("member", Long.toHexString(r.getID()), "peer-urls", urls(r.getPeerURLsList()));
             case MemberRemoveRequest r -> Map.of("member", Long.toHexString(r.getID()));

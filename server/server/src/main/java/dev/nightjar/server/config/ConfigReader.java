@@ -86,6 +86,7 @@ final class ConfigReader {
                 raft(),
                 storage(),
                 backup(member, cluster),
+                StandbyConfigReader.read(flags),
                 requests(),
                 budget(),
                 log,
@@ -181,6 +182,11 @@ final class ConfigReader {
     private InitialCluster initialCluster() throws ConfigException {
         String members = flags.get(Flags.INITIAL_CLUSTER);
         String token = flags.get(Flags.INITIAL_CLUSTER_TOKEN);
+        // With equal flags, a standby would get its source's IDs. Automatic bootstrap uses random ones.
+        if (!flags.get(Flags.STANDBY_OF).isEmpty()
+                && !flags.get(Flags.INITIAL_CLUSTER_STATE).equals("auto")) {
+            token += "-standby";
+        }
         if (members.isEmpty()) {
             return InitialCluster.single(flags.get(Flags.NAME), flags.get(Flags.INITIAL_ADVERTISE_PEER_URLS), token);
         }

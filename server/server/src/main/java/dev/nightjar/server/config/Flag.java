@@ -24,6 +24,7 @@ record Flag<T>(Section section, String name, FlagType<T> type, String defaultTex
         STORAGE("Storage"),
         COMPACTION("Compaction"),
         BACKUP("Continuous backup"),
+        STANDBY("Standby"),
         TLS("TLS"),
         HTTP("HTTP"),
         LIMITS("Limits and timeouts"),

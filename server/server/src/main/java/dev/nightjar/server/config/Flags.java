@@ -16,6 +16,7 @@ import static dev.nightjar.server.config.Flag.Section.MEMBER;
 import static dev.nightjar.server.config.Flag.Section.MONITORING;
 import static dev.nightjar.server.config.Flag.Section.PROCESS;
 import static dev.nightjar.server.config.Flag.Section.RAFT;
+import static dev.nightjar.server.config.Flag.Section.STANDBY;
 import static dev.nightjar.server.config.Flag.Section.STORAGE;
 import static dev.nightjar.server.config.Flag.Section.TLS;
 import static dev.nightjar.server.config.FlagType.BOOL;
@@ -254,6 +255,20 @@ final class Flags {
                     + " archive holds no backup, 'always' fails, and 'if-exists' starts empty provided that the"
                     + " directory or bucket exists. Both fail if the archive cannot be read. A cluster needs"
                     + " --initial-cluster-state=auto, and is restored only if all of its members are empty.");
+
+    static final Flag<List<String>> STANDBY_OF = define(STANDBY, "standby-of", LIST, "")
+            .help("Client URLs of an etcd or Nightjar cluster, the source, that this cluster follows as a read-only"
+                    + " standby. It must start empty. Only 'nightjar ctl standby promote' makes it accept writes.");
+    static final Flag<String> STANDBY_CACERT = define(STANDBY, "standby-cacert", STRING, "")
+            .help("CA certificates that verify the source. Defaults to those of the Java runtime.");
+    static final Flag<String> STANDBY_CERT =
+            define(STANDBY, "standby-cert", STRING, "").help("Client certificate for the source.");
+    static final Flag<String> STANDBY_KEY =
+            define(STANDBY, "standby-key", STRING, "").help("Private key of --standby-cert.");
+    static final Flag<String> STANDBY_USER = define(STANDBY, "standby-user", STRING, "")
+            .help("User at the source. This user, or that of --standby-cert, needs the role root.");
+    static final Flag<String> STANDBY_PASSWORD_FILE =
+            define(STANDBY, "standby-password-file", STRING, "").help("File with the password of --standby-user.");
 
     static final Flag<String> CERT_FILE = define(TLS, "cert-file", STRING, "")
             .fileKey("client-transport-security.cert-file")

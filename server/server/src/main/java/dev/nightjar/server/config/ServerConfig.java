@@ -6,6 +6,7 @@ package dev.nightjar.server.config;
 
 import dev.nightjar.backup.BackupConfig;
 import dev.nightjar.server.budget.ResourceBudget;
+import dev.nightjar.standby.StandbyConfig;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -18,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * texts in {@link Flags} describe the settings; the comments here cover only what differs from the flags.
  *
  * @param backup null without {@code --backup-url}
+ * @param standby null without {@code --standby-of}
  * @param reusePort whether listeners set {@code SO_REUSEPORT}
  * @param maxThrottleDelay maximum delay between slices of deferrable work; zero disables throttling
  */
@@ -30,6 +32,7 @@ public record ServerConfig(
         Raft raft,
         Storage storage,
         @Nullable BackupConfig backup,
+        @Nullable StandbyConfig standby,
         Requests requests,
         ResourceBudget budget,
         Log log,

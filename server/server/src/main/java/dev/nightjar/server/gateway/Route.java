@@ -55,6 +55,7 @@ record Route(
             ElectionGrpc.getCampaignMethod(),
             ElectionGrpc.getObserveMethod(),
             AdminGrpc.getDescribeUsageMethod(),
+            AdminGrpc.getPromoteStandbyMethod(),
             HistoryGrpc.getLogMethod());
 
     String name() {
@@ -150,6 +151,8 @@ record Route(
         methods.put("/nightjar/v1/admin/replica/add", AdminGrpc.getAddReplicaMethod());
         methods.put("/nightjar/v1/admin/usage", AdminGrpc.getDescribeUsageMethod());
         methods.put("/nightjar/v1/admin/version", AdminGrpc.getDescribeVersionMethod());
+        methods.put("/nightjar/v1/admin/standby/describe", AdminGrpc.getDescribeStandbyMethod());
+        methods.put("/nightjar/v1/admin/standby/promote", AdminGrpc.getPromoteStandbyMethod());
         methods.put("/nightjar/v1/history/revision", HistoryGrpc.getFindRevisionMethod());
         methods.put("/nightjar/v1/history/log", HistoryGrpc.getLogMethod());
         return methods;

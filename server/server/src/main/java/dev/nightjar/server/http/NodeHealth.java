@@ -116,6 +116,9 @@ public final class NodeHealth implements HealthSource {
         if (fault != null) {
             return CompletableFuture.completedFuture(fault.reason()); // a read could block until its timeout
         }
+        if (registries.standby().isBootstrapping()) {
+            return CompletableFuture.completedFuture(ApiError.STANDBY_BOOTSTRAPPING.text());
+        }
         if (!waitingReads.tryAcquire()) {
             return CompletableFuture.completedFuture(raft.hasLeader() ? lastReadError : ApiError.NO_LEADER.text());
         }

@@ -18,6 +18,7 @@ import dev.nightjar.api.v3electionpb.ElectionGrpc;
 import dev.nightjar.api.v3lockpb.LockGrpc;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.AuthView;
+import dev.nightjar.core.cluster.StandbyRegistry;
 import dev.nightjar.server.audit.AuditLog;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.gateway.Gateway;
@@ -28,6 +29,7 @@ import dev.nightjar.server.node.RaftStatus;
 import dev.nightjar.server.node.ReadPath;
 import dev.nightjar.server.node.WatchShards;
 import dev.nightjar.server.node.WritePath;
+import dev.nightjar.server.node.standby.StandbyRouter;
 import dev.nightjar.server.rpc.Authenticator;
 import dev.nightjar.server.rpc.CallInterceptor;
 import dev.nightjar.server.rpc.ChunkedResponse.MinReadRate;
@@ -35,11 +37,13 @@ import dev.nightjar.server.rpc.HeaderWriter;
 import dev.nightjar.server.rpc.MethodRegistry;
 import dev.nightjar.server.rpc.RequestObserver;
 import dev.nightjar.server.rpc.RequestSizeLimit;
+import dev.nightjar.server.rpc.StandbyInterceptor;
 import dev.nightjar.server.rpc.admin.ClusterServer;
 import dev.nightjar.server.rpc.admin.HealthService;
 import dev.nightjar.server.rpc.admin.HistoryServer;
 import dev.nightjar.server.rpc.admin.MaintenanceServer;
 import dev.nightjar.server.rpc.admin.ReflectionService;
+import dev.nightjar.server.rpc.admin.StandbyServer;
 import dev.nightjar.server.rpc.admin.UsageServer;
 import dev.nightjar.server.rpc.admin.WatcherListServer;
 import dev.nightjar.server.rpc.auth.AuthServer;
@@ -99,6 +103,13 @@ public final class ClientServices {
             BiFunction<String, RawHandler, RawHandler> decorator,
             @Nullable AuditLog auditLog) {}
 
+    /**
+     * What identifies callers.
+     *
+     * @param rootToken see {@link Authenticator}
+     */
+    public record Tokens(TokenProvider provider, @Nullable String rootToken) {}
+
     private final ServerConfig config;
     private final InFlightCalls calls;
     private final Map<String, RawHandler> handlers;
@@ -111,17 +122,16 @@ public final class ClientServices {
 
     /**
      * @param timer runs the periodic leader and health checks until it shuts down
-     * @param rootToken see {@link Authenticator}
      */
     public ClientServices(
             ServerConfig config,
             Node node,
-            TokenProvider tokens,
+            Tokens tokens,
             Metrics metrics,
             InFlightCalls calls,
             ScheduledExecutorService timer,
             Hooks hooks,
-            @Nullable String rootToken) {
+            StandbyRouter standby) {
         this.config = config;
         this.calls = calls;
         RaftStatus raft = node.raft;
@@ -136,7 +146,8 @@ public final class ClientServices {
         RequestObserver observer =
                 new RequestMetrics(metrics, node.counts, config.monitoring().slowApplyThreshold());
         boolean certAuth = config.client().tls().verification().certAuth();
-        Authenticator authenticator = new Authenticator(registries, raft, reads.barrier(), tokens, certAuth, rootToken);
+        Authenticator authenticator =
+                new Authenticator(registries, raft, reads.barrier(), tokens.provider, certAuth, tokens.rootToken);
         var passwords = new AuthServer.Passwords(
                 new PasswordHasher(config.client().auth().bcryptCost(), SecureRandom::new), node.threads.passwords);
         RequestSizeLimit sizeLimit = new RequestSizeLimit(memberId, requests.maxRequestBytes());
@@ -145,7 +156,7 @@ public final class ClientServices {
         LeaseServer leases =
                 new LeaseServer(reads, writes, raft, registries, node.leaseRouter, headers, observer, electionTimeout);
         LockQueue locks = new LockQueue(reads, writes, shards, authView, leases, sizeLimit);
-        Predicate<String> hasLeader = method -> method.equals(KEEP_ALIVE) ? raft.canRenewLeases() : raft.hasLeader();
+        Predicate<String> hasLeader = method -> hasLeader(method, raft, registries.standby());
         CallInterceptor interceptor =
                 new CallInterceptor(raft::isOrdinaryLearner, hasLeader, metrics::recordClientRequest);
 
@@ -159,7 +170,7 @@ public final class ClientServices {
                 .add(leases)
                 .add(new LockServer(node.store, headers, locks))
                 .add(new ElectionServer(reads, shards, headers, locks))
-                .add(new AuthServer(reads, writes, authView, headers, observer, tokens, passwords, sizeLimit))
+                .add(new AuthServer(reads, writes, authView, headers, observer, tokens.provider, passwords, sizeLimit))
                 .add(new MaintenanceServer(node.admin, reads, writes, raft, registries, headers, maxDelay))
                 .add(new ClusterServer(
                         node.cluster,
@@ -174,7 +185,9 @@ public final class ClientServices {
                 .add(new UsageServer(
                         memberId, node.store, node.pool, node.admin.reportedQuotaBytes(), reads.executor(), maxDelay))
                 .add(new HistoryServer(reads, maxDelay))
+                .add(new StandbyServer(standby))
                 .handlers();
+        handlers.replaceAll(new StandbyInterceptor(registries.standby())::intercept);
         handlers.replaceAll(hooks.decorator());
         health = new HealthService(raft::isOrdinaryLearner, () -> raft.storageFault() == null);
         standardHandlers = newStandardHandlers(
@@ -187,6 +200,14 @@ public final class ClientServices {
         var _ = timer.scheduleWithFixedDelay(
                 interceptor::monitorLeader, periodMillis, periodMillis, TimeUnit.MILLISECONDS);
         var _ = timer.scheduleWithFixedDelay(health::refresh, periodMillis, periodMillis, TimeUnit.MILLISECONDS);
+    }
+
+    /** A stream requires a leader in order not to go stale, which it also does on a standby without its source. */
+    private static boolean hasLeader(String method, RaftStatus raft, StandbyRegistry standby) {
+        if (method.equals(KEEP_ALIVE)) {
+            return raft.canRenewLeases();
+        }
+        return raft.hasLeader() && !(standby.isSourceLost() && LONG_LIVED_METHODS.contains(method));
     }
 
     private Map<String, RawHandler> newStandardHandlers(MethodRegistry registry) {

@@ -262,6 +262,27 @@ public final class Metrics {
             "nightjar_backup_uploaded_bytes_total", "Bytes that this member has uploaded to the backup archive.");
     public final CallbackMetric backupFailures =
             registry.callbackCounter("nightjar_backup_failures_total", "Failed backup attempts of this member.");
+    final CallbackMetric standbyState = registry.callbackGauge(
+            "nightjar_standby_state",
+            "1 for the state of a cluster that is or was a standby, and 0 for the others.",
+            "state");
+    final CallbackMetric standbySourceUp = registry.callbackGauge(
+            "nightjar_standby_source_up", "1 while this cluster is a standby that follows its source.");
+    final CallbackMetric standbyLag = registry.callbackGauge(
+            "nightjar_standby_lag_seconds",
+            "For how long a change of the source has been missing, or may have been. Exact on the leader, to one second.");
+    final CallbackMetric standbyVerifiedRevision = registry.callbackGauge(
+            "nightjar_standby_verified_revision",
+            "Last revision at which the hashes of the standby and its source were equal.");
+    final CallbackMetric standbyVerifiedTime = registry.callbackGauge(
+            "nightjar_standby_verified_timestamp_seconds", "When those hashes were compared; 0 if they never were.");
+    final CallbackMetric standbySnapshots = registry.callbackCounter(
+            "nightjar_standby_snapshots_total", "Snapshots of the source that this member has downloaded.");
+    final CallbackMetric standbyHeldLeases =
+            registry.callbackGauge("nightjar_standby_held_leases", "Leases from the source that do not expire yet.");
+    final CallbackMetric standbyConflict = registry.callbackGauge(
+            "nightjar_standby_conflict",
+            "1 if the source has revisions that this promoted cluster lacks, until --standby-of is removed.");
     private final Counter clientRequests = registry.counter(
             "etcd_server_client_requests_total", "Accepted calls by client version.", "client_api_version", "type");
     private final Map<String, ClientRequests> requestsByVersion = new ConcurrentHashMap<>();

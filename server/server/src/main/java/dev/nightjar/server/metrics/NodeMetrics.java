@@ -4,9 +4,11 @@
  */
 package dev.nightjar.server.metrics;
 
+import dev.nightjar.api.v1.StandbyStatus;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.core.apply.OperationCounts;
 import dev.nightjar.core.apply.Registries;
+import dev.nightjar.core.cluster.StandbyRegistry;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.server.config.FeatureGates;
 import dev.nightjar.server.node.ClusterAdmin;
@@ -19,10 +21,12 @@ import dev.nightjar.server.node.proposal.ClusterClock;
 import dev.nightjar.server.node.proposal.LeaseProposer;
 import dev.nightjar.server.node.proposal.Proposer;
 import dev.nightjar.server.node.proposal.ReadBarrier;
+import dev.nightjar.standby.Standby;
 import dev.nightjar.wire.memory.Resource;
 import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.memory.Use;
 import java.util.List;
+import java.util.Locale;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -131,5 +135,30 @@ public final class NodeMetrics {
                 .filter(filter)
                 .map(id -> List.of(self.toString(), id.toString()))
                 .collect(Collectors.toSet());
+    }
+
+    /** @param configured whether this member has {@code --standby-of} */
+    public static void bindStandby(Metrics metrics, Standby standby, boolean configured) {
+        for (StandbyStatus.State state : StandbyStatus.State.values()) {
+            if (state != StandbyStatus.State.UNRECOGNIZED && state != StandbyStatus.State.STATE_UNSPECIFIED) {
+                metrics.standbyState.bind(
+                        () -> standby.status().getState() == state ? 1 : 0,
+                        state.name().toLowerCase(Locale.ROOT));
+            }
+        }
+        metrics.standbySourceUp.bind(() -> {
+            StandbyStatus status = standby.status();
+            return StandbyRegistry.isReadOnly(status.getState())
+                            && status.getError().isEmpty()
+                    ? 1
+                    : 0;
+        });
+        metrics.standbyLag.bind(() -> standby.status().getLagMs() / 1000.0);
+        metrics.standbyVerifiedRevision.bind(() -> standby.status().getVerifiedRevision());
+        metrics.standbyVerifiedTime.bind(() -> standby.status().getVerifiedTimeMs() / 1000.0);
+        metrics.standbySnapshots.bind(standby::snapshotCount);
+        metrics.standbyHeldLeases.bind(() -> standby.status().getHeldLeases());
+        metrics.standbyConflict.bind(
+                () -> configured && !standby.status().getConflict().isEmpty() ? 1 : 0);
     }
 }

@@ -68,6 +68,7 @@ import dev.nightjar.wire.memory.Resource;
 import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.memory.Use;
 import io.netty.channel.EventLoop;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -243,7 +244,8 @@ public final class Node implements AutoCloseable {
                 stopped);
         watches = new WatchableStore(store.changes(), settings.watchLimits(), observers.watch());
         watchShards = new WatchShards(watches, threads.history, tasks, retentionLimiter, events::onError);
-        Applier applier = new Applier(store, watches, registries, responseBudget, observers.apply());
+        Applier applier =
+                new Applier(store, watches, registries, responseBudget, observers.apply(), files.newStagingArea());
         counts = applier.counts();
         var pending = new PendingProposals(self, ThreadLocalRandom.current().nextLong(), responseBudget);
         stateMachine = new NodeStateMachine(store, applier, pending, events, threads.maintenance, observer);
@@ -376,7 +378,7 @@ public final class Node implements AutoCloseable {
                         ticker,
                         System::nanoTime,
                         store::publishedRevision,
-                        events::isLeader,
+                        () -> events.isLeader() && !registries.standby().isReadOnly(),
                         writes::submitAutomatically,
                         new AutoCompaction.StoredTimes(
                                 clock::millis,
@@ -472,6 +474,11 @@ public final class Node implements AutoCloseable {
     /** Completes with the cause when the member has failed or was removed. The caller must then close it. */
     public CompletableFuture<Throwable> stopped() {
         return stopped;
+    }
+
+    /** See {@link NodeFiles#standbyDirectory}. */
+    public Path standbyDirectory() {
+        return files.standbyDirectory();
     }
 
     /** Fails the calls that wait for a physical compaction, which would delay a shutdown. */

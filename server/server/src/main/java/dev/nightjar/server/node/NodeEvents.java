@@ -65,10 +65,10 @@ final class NodeEvents implements NodeStateMachine.Listener {
     }
 
     @Override
-    public void onApplied(long index, long bytes) {
+    public void onApplied(long index, long bytes, boolean allowsSnapshot) {
         maintenance.onApplied();
         SnapshotTrigger trigger = snapshotTrigger;
-        if (trigger != null) {
+        if (trigger != null && allowsSnapshot) {
             trigger.onApplied(index, bytes);
         }
     }

@@ -49,9 +49,11 @@ final class NodeStateMachine implements StateMachine {
     /** Receives the events of the state machine on the apply thread. */
     interface Listener {
         /**
-         * Entries up to {@code index} are committed to the store; {@code bytes} is their size since the previous call.
+         * Entries up to {@code index} are committed to the store.
+         *
+         * @param bytes their size since the last call that allowed a snapshot
          */
-        void onApplied(long index, long bytes);
+        void onApplied(long index, long bytes, boolean allowsSnapshot);
 
         /** The first command of a term is about to be applied. */
         default void onTermStarted(PeerIdentities.TermStart start) {}
@@ -151,12 +153,16 @@ final class NodeStateMachine implements StateMachine {
         proposals.dispatchResults();
         applier.wakeWatches();
         proposals.releaseClaimed();
-        listener.onApplied(index, entryBytes);
-        entryBytes = 0;
+        boolean staging = applier.isStaging();
+        listener.onApplied(index, entryBytes, !staging);
+        entryBytes = staging ? entryBytes : 0;
     }
 
     @Override
     public CompletableFuture<Void> saveSnapshot(Path directory) throws IOException {
+        if (applier.isStaging()) {
+            throw new IOException("the standby is loading a large change of its source");
+        }
         PendingCheckpoint checkpoint = store.beginCheckpoint(directory);
         long startNanos = System.nanoTime();
         snapshotCopyBytes = checkpoint.bytesToCopy();

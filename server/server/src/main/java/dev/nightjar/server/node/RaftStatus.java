@@ -56,6 +56,12 @@ public final class RaftStatus {
         return events.term();
     }
 
+    /** Returns the term of the last leadership change if that made this member the leader, otherwise 0. */
+    public long leaderTerm() {
+        long term = events.term();
+        return events.isLeader() ? term : 0;
+    }
+
     /** Returns the number of leader changes, including the first election. */
     public long leaderChanges() {
         return events.leaderChanges();

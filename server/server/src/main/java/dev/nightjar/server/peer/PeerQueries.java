@@ -53,7 +53,9 @@ public final class PeerQueries {
         /** Whether writes are pending and none is being committed. */
         COMMIT_STALL(20),
         /** The size to which the replicated state may grow in the member's memory. */
-        STATE_LIMIT(21);
+        STATE_LIMIT(21),
+        /** A request for the leader of a standby. */
+        STANDBY(22);
 
         private final int number;
 

@@ -237,8 +237,17 @@ public final class UnaryCall implements RawCall.Listener {
 
     /** Runs a step once all acknowledged writes are readable, if the caller is still authorized. */
     public void afterReadBarrier(ReadBarrier barrier, Runnable step) {
+        barrier.await(call.eventLoop(), onBarrier(step));
+    }
+
+    /** Like {@link #afterReadBarrier}, with {@link ReadBarrier#awaitKeys}. */
+    public void afterKeyBarrier(ReadBarrier barrier, Runnable step) {
+        barrier.awaitKeys(call.eventLoop(), onBarrier(step));
+    }
+
+    private Consumer<@Nullable ApiError> onBarrier(Runnable step) {
         long barrierStartNanos = isTraced() ? System.nanoTime() : 0;
-        barrier.await(call.eventLoop(), error -> {
+        return error -> {
             if (isTraced()) {
                 recordStep("read barrier", barrierStartNanos, System.nanoTime());
             }
@@ -247,7 +256,7 @@ public final class UnaryCall implements RawCall.Listener {
             } else if (reauthorize()) {
                 runStep(step);
             }
-        });
+        };
     }
 
     /**

@@ -20,6 +20,7 @@ import dev.nightjar.core.apply.Applier;
 import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.LoginListener;
+import dev.nightjar.core.backup.StagingDirectory;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.ResponseBudget;
@@ -89,7 +90,9 @@ final class NodeStateMachineTest {
                         watches,
                         new Registries(store, new LeaseTable(), LoginListener.NONE),
                         budget,
-                        Applier.ApplyObserver.NONE),
+                        Applier.ApplyObserver.NONE,
+                        new StagingDirectory(
+                                FileSystem.real(), directory.resolve("standby"), SegmentLog.SEGMENT_BYTES, () -> 2)),
                 proposals,
                 listener,
                 task -> maintenance.execute(task),
@@ -106,7 +109,7 @@ final class NodeStateMachineTest {
         final List<Long> applied = new ArrayList<>();
 
         @Override
-        public void onApplied(long index, long bytes) {
+        public void onApplied(long index, long bytes, boolean allowsSnapshot) {
             applied.add(index);
         }
 

@@ -28,6 +28,7 @@ import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.api.etcdserverpb.Member;
 import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
+import dev.nightjar.api.internal.StandbyCommand;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.jraft.rpc.PeerMessages;
 import dev.nightjar.core.apply.AuthChange;
@@ -227,6 +228,8 @@ final class PeerTarget implements FuzzTarget {
                 case DOWNGRADE -> valid(DowngradeRequest.getDescriptor());
                 case MEMBER_CHANGE -> new MemberChange(MemberChange.Kind.UPDATE, member, 1).encode();
                 case CLUSTER_VERSION -> Template.text("3.7");
+                case STANDBY ->
+                    StandbyCommand.newBuilder().setCompact(1).build().toByteArray();
             };
             seeds.add(Input.of(Mode.COMMAND, type.number(), body));
         }

@@ -49,6 +49,7 @@ class LayeringTest {
             "consensus",
             "core",
             "backup",
+            "standby",
             "server",
             "cli",
             "launcher",
@@ -78,18 +79,19 @@ class LayeringTest {
 
     @ParameterizedTest
     @CsvSource({
-        "api, common wire consensus core backup server launcher testkit ctl",
-        "common, api wire consensus core backup server launcher testkit ctl",
+        "api, common wire consensus core backup standby server launcher testkit ctl",
+        "common, api wire consensus core backup standby server launcher testkit ctl",
         "wire, api consensus core backup server launcher testkit ctl",
         "consensus, api wire core backup server launcher testkit ctl",
-        "core, wire consensus backup server launcher testkit ctl",
-        "backup, wire consensus server launcher testkit ctl rpc client",
+        "core, wire consensus backup standby server launcher testkit ctl",
+        "backup, wire consensus standby server launcher testkit ctl rpc client",
+        "standby, wire consensus backup server launcher testkit ctl client",
         "server, launcher testkit ctl rpc client",
         "cli, api common wire consensus core backup server launcher testkit ctl",
         "launcher, testkit ctl",
         "testkit, launcher ctl",
-        "ctl, wire consensus core backup server launcher testkit",
-        "rpc, wire consensus core backup server launcher testkit ctl client embedded",
+        "ctl, wire consensus core backup standby server launcher testkit",
+        "rpc, wire consensus core backup standby server launcher testkit ctl client embedded",
         "client, wire consensus core backup server launcher testkit ctl embedded"
     })
     void module_does_not_depend_on_forbidden_modules(String module, String others) {
@@ -353,6 +355,7 @@ class LayeringTest {
                         "dev.nightjar.consensus..",
                         "dev.nightjar.core..",
                         "dev.nightjar.backup..",
+                        "dev.nightjar.standby..",
                         "dev.nightjar.server..",
                         "dev.nightjar.embedded..")
                 .and()

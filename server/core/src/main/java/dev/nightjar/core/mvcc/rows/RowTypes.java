@@ -22,6 +22,8 @@ public final class RowTypes {
     public static final int TIME_JUMP = 15;
     public static final int INITIAL_DIGEST = 16;
     public static final int PENDING_RAISE = 17;
+    public static final int STANDBY = 18;
+    public static final int STAGED_FILE = 19;
 
     private RowTypes() {}
 }

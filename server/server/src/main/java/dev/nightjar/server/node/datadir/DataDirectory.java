@@ -60,6 +60,7 @@ public final class DataDirectory implements AutoCloseable {
     static final String STORE = "store";
     static final String SNAP = "snap";
     static final String RESERVE = "reserve";
+    static final String STANDBY = "standby";
     static final String BOOTSTRAP_MARKER = "founding";
     static final String RESTORE_MARKER = "restored";
     static final String MEMBER = "member";

@@ -33,6 +33,7 @@ enum DirectoryKind {
             DataDirectory.STORE,
             DataDirectory.SNAP,
             DataDirectory.RESERVE,
+            DataDirectory.STANDBY,
             DataDirectory.BOOTSTRAP_MARKER,
             DataDirectory.RESTORE_MARKER,
             EtcdImport.MARKER);

@@ -166,6 +166,15 @@ public final class EtcdImport implements AutoCloseable {
         }
     }
 
+    /** Returns whether a data directory holds files of etcd. */
+    public static boolean hasEtcdData(Path dataDir) throws UnusableFilesException {
+        try {
+            return EtcdData.existsIn(dataDir);
+        } catch (IOException e) {
+            throw UnusableFilesException.of(dataDir, e);
+        }
+    }
+
     private EtcdWal lockAndReadWal() throws IOException, UnusableFilesException {
         List<Path> files = EtcdData.walFiles(wal);
         Path defaultWal = root.resolve(DataDirectory.WAL);

@@ -17,6 +17,8 @@ import dev.nightjar.consensus.Transport;
 import dev.nightjar.consensus.jraft.JraftConsensus;
 import dev.nightjar.consensus.jraft.LogLoader;
 import dev.nightjar.consensus.jraft.RaftFiles;
+import dev.nightjar.core.apply.StagingArea;
+import dev.nightjar.core.backup.StagingDirectory;
 import dev.nightjar.core.cluster.MemberRegistry;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
@@ -57,6 +59,7 @@ public final class NodeFiles implements AutoCloseable {
     private final DiskReserve reserve;
     private final LogLoader log;
     private final MvccStore store;
+    private final long segmentBytes;
     private @Nullable LeaseTable leases = new LeaseTable();
     private @Nullable PeerIdentities peerIdentities;
 
@@ -72,6 +75,7 @@ public final class NodeFiles implements AutoCloseable {
             throws IOException {
         this.directory = directory;
         this.disk = disk;
+        segmentBytes = Long.getLong(SEGMENT_BYTES_PROPERTY, SegmentLog.segmentBytesFor(limits.quotaBytes()));
         guard.add(directory.root().resolveSibling("")); // its replacement may deny access to the paths below
         for (Path path : directories()) {
             if (Files.exists(path)) {
@@ -128,7 +132,7 @@ public final class NodeFiles implements AutoCloseable {
         SegmentLog segments = SegmentLog.open(new SegmentLog.Options(
                 guard.wrap(disk.store(reserve::reclaimSpace)),
                 directory.store(),
-                Long.getLong(SEGMENT_BYTES_PROPERTY, SegmentLog.segmentBytesFor(limits.quotaBytes())),
+                segmentBytes,
                 ThreadLocalRandom.current().nextLong(),
                 syncExecutor,
                 limits.budget().nativeFrameBytes()));
@@ -172,6 +176,20 @@ public final class NodeFiles implements AutoCloseable {
         LeaseTable taken = Objects.requireNonNull(leases, "the leases have been taken");
         leases = null;
         return taken;
+    }
+
+    /** Returns the directory for a standby's files, which may not exist. */
+    public Path standbyDirectory() {
+        return directory.root().resolve(DataDirectory.STANDBY);
+    }
+
+    public StagingArea newStagingArea() {
+        FileSystem fileSystem = guard.wrap(disk.store(reserve::reclaimSpace));
+        return new StagingDirectory(
+                fileSystem,
+                standbyDirectory(),
+                segmentBytes,
+                () -> ThreadLocalRandom.current().nextLong());
     }
 
     public DiskReserve reserve() {

@@ -33,6 +33,17 @@ public final class ReadBarrier {
     private final Duration requestTimeout;
     private final LongAdder timeouts = new LongAdder();
     private final LongAdder retries = new LongAdder();
+    private volatile @Nullable Source source;
+
+    /** The cluster that acknowledges the writes of a standby. Thread-safe. */
+    public interface Source {
+
+        /** Returns false once this member knows that its own cluster accepts writes. */
+        boolean isActive();
+
+        /** Completes when the Raft log has committed all revisions that the source had acknowledged before this call. */
+        CompletableFuture<?> catchUp();
+    }
 
     public ReadBarrier(Consensus consensus, TaskRunner tasks, BooleanSupplier isStopped, Duration requestTimeout) {
         this.consensus = consensus;
@@ -44,6 +55,30 @@ public final class ReadBarrier {
     /** Calls back with null once the barrier has passed, or with an error. The callback may run before this returns. */
     public void await(Executor eventLoop, Consumer<@Nullable ApiError> callback) {
         await(eventLoop, requestTimeout, callback);
+    }
+
+    public void setSource(Source newSource) {
+        source = newSource;
+    }
+
+    /** Like {@link #await(Executor, Consumer)}, for a read of keys. On a standby, that must also see the source's writes. */
+    public void awaitKeys(Executor eventLoop, Consumer<@Nullable ApiError> callback) {
+        Source standby = source;
+        if (standby == null || !standby.isActive()) {
+            await(eventLoop, callback);
+            return;
+        }
+        // Raft's barrier comes last, so that it also reveals a promotion.
+        Supervisor.observe(standby.catchUp()
+                .handle((_, failure) -> failure == null)
+                .thenAcceptAsync(
+                        caughtUp -> await(
+                                eventLoop,
+                                error -> callback.accept(
+                                        error == null && !caughtUp && standby.isActive()
+                                                ? ApiError.STANDBY_NOT_FOLLOWING
+                                                : error)),
+                        eventLoop));
     }
 
     /** Waits with a custom timeout. */
@@ -74,6 +109,11 @@ public final class ReadBarrier {
     private static boolean isShutdown(Throwable failure) {
         Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
         return cause instanceof ConsensusException e && e.failure() == ProposalFailure.STOPPED;
+    }
+
+    /** Returns how long a read waits by default. */
+    public Duration timeout() {
+        return requestTimeout;
     }
 
     public long timeoutCount() {

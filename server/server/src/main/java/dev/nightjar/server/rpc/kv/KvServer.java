@@ -380,7 +380,7 @@ public final class KvServer implements MethodRegistry.Service {
         if (serializable) {
             authorizedRead.run();
         } else {
-            call.afterReadBarrier(reads.barrier(), authorizedRead);
+            call.afterKeyBarrier(reads.barrier(), authorizedRead);
         }
     }
 

@@ -74,7 +74,7 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
         } else if (request.getSerializable()) {
             start(request);
         } else {
-            reads.barrier().await(call.eventLoop(), error -> {
+            reads.barrier().awaitKeys(call.eventLoop(), error -> {
                 if (error != null) {
                     fail(error);
                 } else {

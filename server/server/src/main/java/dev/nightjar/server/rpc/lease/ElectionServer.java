@@ -121,7 +121,7 @@ public final class ElectionServer implements MethodRegistry.Service {
 
     private void leader(UnaryCall call, LeaderRequest request) {
         Authorization.Check check = LockQueue.readPermission(request.getName());
-        call.afterReadBarrier(reads.barrier(), () -> {
+        call.afterKeyBarrier(reads.barrier(), () -> {
             if (call.reauthorize(check)) {
                 call.reauthorizeBeforeResponse(check);
                 call.offload(reads.executor(), () -> readLeader(call, request.getName()));

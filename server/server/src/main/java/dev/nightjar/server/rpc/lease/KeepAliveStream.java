@@ -8,6 +8,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.api.etcdserverpb.LeaseKeepAliveRequest;
 import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
+import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.auth.Access;
 import dev.nightjar.core.lease.Lessor;
 import dev.nightjar.server.node.RaftStatus;
@@ -59,7 +60,7 @@ final class KeepAliveStream implements RawCall.Listener {
 
     private final ReadPath reads;
     private final RaftStatus raft;
-    private final Lessor lessor;
+    private final Registries registries;
     private final LeaseBatcher renewer;
     private final HeaderWriter headers;
     private final RequestObserver observer;
@@ -91,7 +92,7 @@ final class KeepAliveStream implements RawCall.Listener {
             RawCall call,
             ReadPath reads,
             RaftStatus raft,
-            Lessor lessor,
+            Registries registries,
             LeaseBatcher renewer,
             HeaderWriter headers,
             RequestObserver observer,
@@ -102,7 +103,7 @@ final class KeepAliveStream implements RawCall.Listener {
         this.reads = reads;
         this.raft = raft;
         this.renewer = renewer;
-        this.lessor = lessor;
+        this.registries = registries;
         this.headers = headers;
         this.observer = observer;
     }
@@ -126,7 +127,8 @@ final class KeepAliveStream implements RawCall.Listener {
         }
         Renewal renewal = new Renewal(id, reads.store().publishedRevision());
         pending.add(renewal);
-        if (lessor.find(id) == null && authorization.check(ALL_KEYS) != null) {
+        if (registries.standby().isReadOnly()
+                || (registries.lessor().find(id) == null && authorization.check(ALL_KEYS) != null)) {
             authorizeAfterBarrier(renewal);
         } else {
             renew(renewal);
@@ -147,7 +149,10 @@ final class KeepAliveStream implements RawCall.Listener {
         return denied != null;
     }
 
-    /** The permission depends on the lease's keys, and another member may just have granted the lease. */
+    /**
+     * The permission depends on the lease's keys, and another member may just have granted the lease, or promoted the
+     * standby.
+     */
     private void authorizeAfterBarrier(Renewal renewal) {
         if (raft.isLeftBehind()) {
             fail(ApiError.TIMEOUT); // at once, so that the client reaches another member in time
@@ -160,7 +165,9 @@ final class KeepAliveStream implements RawCall.Listener {
                 return;
             }
             ApiError error = failure != null ? failure : authorization.check(renewPermission(renewal.id));
-            if (error == null) {
+            if (error == null && registries.standby().isReadOnly()) {
+                finish(Statuses.status(ApiError.STANDBY));
+            } else if (error == null) {
                 renew(renewal);
             } else {
                 finish(leaderErrorStatus(raft, error));

@@ -178,7 +178,7 @@ public final class LeaseServer implements MethodRegistry.Service {
 
     private RawCall.Listener leaseKeepAlive(RawCall call, Authorization authorization) {
         LeaseBatcher renewer = router.batcher(LeaseRouter.Operation.RENEW, call.eventLoop());
-        return new KeepAliveStream(call, reads, raft, lessor, renewer, headers, observer, authorization);
+        return new KeepAliveStream(call, reads, raft, registries, renewer, headers, observer, authorization);
     }
 
     /** Asks the leader for the remaining time, and reads the rest locally after a read barrier. */

@@ -16,6 +16,7 @@ import dev.nightjar.api.etcdserverpb.RangeRequest.SortOrder;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.etcdserverpb.TxnResponse;
+import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.core.apply.Applier;
 import dev.nightjar.core.apply.CommandCodec;
 import dev.nightjar.core.apply.CommandCodec.EntryOrigin;
@@ -24,9 +25,11 @@ import dev.nightjar.core.apply.Registries;
 import dev.nightjar.core.apply.Result;
 import dev.nightjar.core.auth.Caller;
 import dev.nightjar.core.auth.LoginListener;
+import dev.nightjar.core.backup.StagingDirectory;
 import dev.nightjar.core.lease.LeaseTable;
 import dev.nightjar.core.mvcc.MvccStore;
 import dev.nightjar.core.mvcc.ResponseBudget;
+import dev.nightjar.core.storage.log.SegmentLog;
 import dev.nightjar.core.watch.WatchObserver;
 import dev.nightjar.core.watch.WatchableStore;
 import dev.nightjar.core.watch.model.WatchLimits;
@@ -80,7 +83,9 @@ final class LargeResponseSenderTest {
                 new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE),
                 new Registries(store, new LeaseTable(), LoginListener.NONE),
                 budget,
-                Applier.ApplyObserver.NONE);
+                Applier.ApplyObserver.NONE,
+                new StagingDirectory(
+                        FileSystem.real(), directory.resolve("standby"), SegmentLog.SEGMENT_BYTES, () -> 2));
         TxnRequest.Builder txn = TxnRequest.newBuilder();
         for (int i = 0; i < KEYS; i++) {
             txn.addSuccess(

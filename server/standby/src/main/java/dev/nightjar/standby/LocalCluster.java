@@ -1,0 +1,47 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.standby;
+
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.Registries;
+import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.backup.StateSize;
+import dev.nightjar.core.mvcc.MvccStore;
+import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/** What a standby needs from the member that it runs in. Thread-safe. */
+public interface LocalCluster {
+
+    long clusterId();
+
+    MvccStore store();
+
+    Registries registries();
+
+    /** Returns this member's term if it is the leader and has applied all entries of earlier terms, otherwise 0. */
+    long leaderTerm();
+
+    /** Appends a command in that term or not at all, after those of earlier calls. Completes once it is published. */
+    CompletableFuture<Result> propose(long term, CommandType type, byte[] body);
+
+    /** Returns why the cluster cannot take more data now, or null. */
+    @Nullable
+    String checkCapacity();
+
+    /** Returns why it cannot hold a snapshot with so many bytes of keys and values, or null. */
+    @Nullable
+    String checkCapacity(long bytes, StateSize state);
+
+    /** Returns a directory for temporary files, which may not exist yet. */
+    Path directory();
+
+    /** Returns the newest etcd version whose snapshots can be read. */
+    String etcdVersion();
+
+    /** Returns the time in milliseconds since the Unix epoch. */
+    long millis();
+}

@@ -1,0 +1,122 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.standby;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.internal.StagedSnapshot;
+import dev.nightjar.api.internal.StandbyCommand;
+import dev.nightjar.api.v1.StandbyStatus.State;
+import dev.nightjar.common.fs.FileErrors;
+import dev.nightjar.common.fs.OwnerOnlyFiles;
+import dev.nightjar.core.auth.AuthSnapshot;
+import dev.nightjar.core.backup.SourceSnapshot;
+import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.nio.channels.FileChannel;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.concurrent.atomic.LongAdder;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Downloads snapshots of the source, one at a time, into a temporary file. Thread-safe. */
+final class Snapshots {
+
+    private static final Logger LOG = LoggerFactory.getLogger(Snapshots.class);
+
+    private final LocalCluster cluster;
+    private final LongAdder count = new LongAdder();
+
+    @FunctionalInterface
+    private interface Reader<T> {
+        T read(SourceSnapshot snapshot, MemorySegment file) throws IOException;
+    }
+
+    Snapshots(LocalCluster cluster) {
+        this.cluster = cluster;
+    }
+
+    long count() {
+        return count.sum();
+    }
+
+    /** Returns the users with their passwords, which only a snapshot reveals. */
+    AuthSnapshot readAuth(SourceMember member) {
+        return download(member, "passwords", (snapshot, _) -> snapshot.auth());
+    }
+
+    /**
+     * Checks that the source continues the standby's data, and replaces that if the source no longer has the revisions
+     * after it. No other command may be in flight.
+     */
+    void load(SourceMember member, StandbyLog log) {
+        boolean first = log.status().getState() == State.BOOTSTRAPPING;
+        long requestMillis = cluster.millis();
+        var _ = download(member, first ? "bootstrap" : "compacted", (snapshot, file) -> {
+            SourceSnapshot.Content content = snapshot.examine(first ? null : log.store());
+            if (content.conflict() != null) {
+                throw StandbyException.diverged(content.conflict());
+            }
+            if (!first && snapshot.compactedRevision() <= log.revision()) {
+                return false;
+            }
+            String shortage = cluster.checkCapacity(content.bytes(), snapshot.stateSize());
+            if (shortage != null) {
+                throw StandbyException.refused("the source's data does not fit: " + shortage);
+            }
+            stage(file, log);
+            long authRevision = snapshot.auth().revision();
+            log.commitWithState(state -> {
+                state.setPasswordRevision(authRevision)
+                        .getStatusBuilder()
+                        .setState(State.FOLLOWING)
+                        .setSourceClusterId(member.clusterId());
+                var staged = StagedSnapshot.newBuilder()
+                        .setState(state)
+                        .setTimeMs(requestMillis)
+                        .setBytes(file.byteSize());
+                return StandbyCommand.newBuilder().setStagedSnapshot(staged);
+            });
+            LOG.atInfo()
+                    .addKeyValue("revision", log.revision())
+                    .addKeyValue("keys", log.store().keyCount())
+                    .log("loaded a snapshot of the source");
+            return true;
+        });
+    }
+
+    private static void stage(MemorySegment file, StandbyLog log) {
+        StandbyLog.Pipeline pipeline = log.new Pipeline(() -> {});
+        for (long offset = 0; offset < file.byteSize(); ) {
+            MemorySegment chunk = file.asSlice(offset, Math.min(4L * StandbyLog.ENTRY_BYTES, file.byteSize() - offset));
+            offset = pipeline.stage(offset, ByteString.copyFrom(chunk.asByteBuffer()));
+        }
+    }
+
+    /** The whole file is downloaded first, because an open snapshot can hold up etcd's writes. */
+    private synchronized <T> T download(SourceMember member, String reason, Reader<T> reader) {
+        LOG.atInfo().addKeyValue("reason", reason).log("downloading a snapshot of the source");
+        Path path = cluster.directory().resolve("download");
+        try {
+            OwnerOnlyFiles.createDirectories(cluster.directory());
+            try (FileChannel channel = OwnerOnlyFiles.open(
+                            path,
+                            StandardOpenOption.CREATE,
+                            StandardOpenOption.TRUNCATE_EXISTING,
+                            StandardOpenOption.READ,
+                            StandardOpenOption.WRITE,
+                            StandardOpenOption.DELETE_ON_CLOSE);
+                    Arena arena = Arena.ofConfined()) {
+                member.download(channel);
+                count.increment();
+                MemorySegment file = channel.map(FileChannel.MapMode.READ_ONLY, 0, channel.size(), arena);
+                return reader.read(new SourceSnapshot(file, cluster.etcdVersion()), file);
+            }
+        } catch (IOException e) {
+            throw StandbyException.refused("cannot read the source's snapshot: " + FileErrors.describe(e));
+        }
+    }
+}

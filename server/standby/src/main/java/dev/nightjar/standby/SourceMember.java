@@ -1,0 +1,287 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.standby;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
+import dev.nightjar.api.etcdserverpb.ClusterGrpc;
+import dev.nightjar.api.etcdserverpb.KVGrpc;
+import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
+import dev.nightjar.api.etcdserverpb.MemberListRequest;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.api.etcdserverpb.ResponseHeader;
+import dev.nightjar.api.etcdserverpb.SnapshotRequest;
+import dev.nightjar.api.etcdserverpb.SnapshotResponse;
+import dev.nightjar.api.etcdserverpb.StatusRequest;
+import dev.nightjar.api.etcdserverpb.StatusResponse;
+import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
+import dev.nightjar.api.etcdserverpb.WatchGrpc;
+import dev.nightjar.api.etcdserverpb.WatchRequest;
+import dev.nightjar.api.etcdserverpb.WatchResponse;
+import dev.nightjar.api.v1.SubscribeRequest;
+import dev.nightjar.api.v1.SubscriptionGrpc;
+import dev.nightjar.rpc.Call;
+import dev.nightjar.rpc.CallbackThreads;
+import dev.nightjar.rpc.Errors;
+import dev.nightjar.rpc.Request;
+import dev.nightjar.rpc.Rpc;
+import dev.nightjar.rpc.RpcException;
+import dev.nightjar.rpc.remote.MemberConnection;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** The connection to one member of the source. Thread-safe. Methods block, and throw {@link RpcException}. */
+final class SourceMember implements AutoCloseable {
+
+    static final Duration TIMEOUT = Duration.ofSeconds(5);
+
+    /** For calls that take longer with more data. Keep-alive pings end them earlier if the member is dead. */
+    private static final Duration LONG_TIMEOUT = Duration.ofMinutes(10);
+
+    /** The smallest key. As the end of a range, it means that there is none. */
+    static final ByteString ZERO = ByteString.copyFrom(new byte[1]);
+
+    private final MemberConnection connection;
+    private final Rpc rpc;
+    private final Rpc slowRpc;
+    private final Runnable onClose;
+    private volatile long clusterId;
+    private volatile boolean leader;
+
+    SourceMember(MemberConnection connection, CallbackThreads threads, Runnable onClose) {
+        this.connection = connection;
+        this.onClose = onClose;
+        rpc = new Rpc(() -> connection, threads, TIMEOUT);
+        slowRpc = new Rpc(() -> connection, threads, LONG_TIMEOUT);
+    }
+
+    /** Checks that the member has a quorum and belongs to a cluster, unless its ID is 0. */
+    void identify(long expectedClusterId) {
+        clusterId = expectedClusterId;
+        StatusResponse status = status();
+        checkCluster(status.getHeader());
+        clusterId = status.getHeader().getClusterId();
+        leader = status.getLeader() == status.getHeader().getMemberId();
+        var _ = revision();
+    }
+
+    private void checkCluster(ResponseHeader header) {
+        if (clusterId != 0 && header.getClusterId() != clusterId) {
+            throw StandbyException.diverged(connection.endpoint() + " belongs to cluster "
+                    + Long.toHexString(header.getClusterId()) + " instead of " + Long.toHexString(clusterId));
+        }
+    }
+
+    long clusterId() {
+        return clusterId;
+    }
+
+    boolean wasLeader() {
+        return leader;
+    }
+
+    <Q extends Message, R extends Message> R call(MethodDescriptor<Q, R> method, Q request) {
+        return Rpc.join(start(rpc, method, request));
+    }
+
+    /** Starts a call whose duration depends on the amount of data, or that queues behind others. */
+    <Q extends Message, R extends Message> CompletableFuture<R> startSlow(MethodDescriptor<Q, R> method, Q request) {
+        return start(slowRpc, method, request);
+    }
+
+    private static <Q extends Message, R extends Message> CompletableFuture<R> start(
+            Rpc rpc, MethodDescriptor<Q, R> method, Q request) {
+        return rpc.start(Request.of(method, request, Request.Kind.IDEMPOTENT, false))
+                .thenApply(response -> method.parseResponse(new ByteArrayInputStream(response.message())));
+    }
+
+    StatusResponse status() {
+        return call(MaintenanceGrpc.getStatusMethod(), StatusRequest.getDefaultInstance());
+    }
+
+    /** Returns the client URLs that the source's members advertise. */
+    List<String> clientUrls() {
+        return call(ClusterGrpc.getMemberListMethod(), MemberListRequest.getDefaultInstance()).getMembersList().stream()
+                .flatMap(member -> member.getClientURLsList().stream())
+                .toList();
+    }
+
+    /** Returns the source's revision, by a linearizable read. The member has then applied all earlier changes. */
+    long revision() {
+        ResponseHeader header = call(KVGrpc.getRangeMethod(), probe().build()).getHeader();
+        checkCluster(header);
+        return header.getRevision();
+    }
+
+    /** Like {@link #revision()}, for a source that must have reached a revision before this call. */
+    long revisionFrom(long known) {
+        long revision = revision();
+        if (revision < known) {
+            throw StandbyException.diverged("its revision has gone back from " + known + " to " + revision);
+        }
+        return revision;
+    }
+
+    private static RangeRequest.Builder probe() {
+        return RangeRequest.newBuilder().setKey(ZERO).setCountOnly(true);
+    }
+
+    /**
+     * Returns the member's compacted revision, or {@code known} if it is not above that. Only a watch reports it, and one
+     * that is not compacted would read the history, so a range goes first.
+     */
+    long compactedRevision(long known) {
+        long oldest = Math.max(1, known);
+        try {
+            var _ = call(
+                    KVGrpc.getRangeMethod(),
+                    probe().setRevision(oldest).setSerializable(true).build());
+            return known;
+        } catch (RpcException e) {
+            if (!Errors.text(e.status()).equals(Errors.COMPACTED)) {
+                throw e;
+            }
+        }
+        try (Responses watch =
+                watch(WatchCreateRequest.newBuilder().setKey(ZERO).setStartRevision(oldest))) {
+            long compacted = 0;
+            while (compacted == 0) {
+                compacted =
+                        Rpc.parse(WatchResponse.parser(), watch.take(TIMEOUT)).getCompactRevision();
+            }
+            return compacted;
+        }
+    }
+
+    /** Watches all keys from a revision. */
+    Responses watchFrom(long revision) {
+        return watch(
+                WatchCreateRequest.newBuilder().setKey(ZERO).setRangeEnd(ZERO).setStartRevision(revision));
+    }
+
+    private Responses watch(WatchCreateRequest.Builder create) {
+        var request = WatchRequest.newBuilder().setCreateRequest(create).build();
+        return new Responses(rpc.await(Request.of(WatchGrpc.getWatchMethod(), request, Request.Kind.WATCH, true)));
+    }
+
+    /** Subscribes to all changes after a revision, with times and authors. Returns null if the source is etcd. */
+    @Nullable
+    Responses subscribeAfter(long revision) {
+        var request = SubscribeRequest.newBuilder()
+                .addRanges(
+                        dev.nightjar.api.v1.KeyRange.newBuilder().setKey(ZERO).setRangeEnd(ZERO))
+                .setChangesAfter(revision)
+                .setTimes(true)
+                .setAuthors(true);
+        try {
+            return new Responses(rpc.await(
+                    Request.of(SubscriptionGrpc.getSubscribeMethod(), request.build(), Request.Kind.STREAM, true)));
+        } catch (RpcException e) {
+            if (e.status().getCode() == Status.Code.UNIMPLEMENTED) {
+                return null;
+            }
+            throw e;
+        }
+    }
+
+    /** Writes the member's snapshot, with its checksum, to a file. */
+    void download(FileChannel file) throws IOException {
+        var request = Request.of(
+                MaintenanceGrpc.getSnapshotMethod(), SnapshotRequest.getDefaultInstance(), Request.Kind.STREAM, false);
+        try (Responses responses = new Responses(slowRpc.await(request))) {
+            while (true) {
+                ByteBuffer blob = Rpc.parse(SnapshotResponse.parser(), responses.take(LONG_TIMEOUT))
+                        .getBlob()
+                        .asReadOnlyByteBuffer();
+                while (blob.hasRemaining()) {
+                    var _ = file.write(blob);
+                }
+            }
+        } catch (RpcException e) {
+            if (!e.status().isOk()) {
+                throw e;
+            }
+        }
+    }
+
+    /** Ends all calls. */
+    @Override
+    public void close() {
+        onClose.run();
+    }
+
+    /** The responses of a stream. Its end is thrown as an {@link RpcException}, even if the status is OK. */
+    static final class Responses implements AutoCloseable {
+
+        private final Call call;
+        private final Semaphore signals = new Semaphore(0);
+        private byte @Nullable [] first;
+
+        private Responses(Rpc.Response response) {
+            first = response.message();
+            call = response.call();
+            call.onChange(signals::release);
+        }
+
+        /** Returns the next response, or null if none has arrived. */
+        byte @Nullable [] poll() {
+            byte[] message = first;
+            first = null;
+            if (message != null) {
+                return message;
+            }
+            Status status = call.status();
+            message = call.poll();
+            if (message == null && status != null) {
+                throw new RpcException(status, false);
+            }
+            return message;
+        }
+
+        byte[] take(Duration timeout) {
+            byte[] message = poll();
+            while (message == null) {
+                if (!await(timeout.toMillis())) {
+                    throw StandbyException.transientFailure("a stream of the source has timed out");
+                }
+                message = poll();
+            }
+            return message;
+        }
+
+        /** Waits until there may be a response, or for {@link #wake}. Returns false after the timeout. */
+        boolean await(long timeoutMillis) {
+            try {
+                boolean signaled = signals.tryAcquire(timeoutMillis, TimeUnit.MILLISECONDS);
+                var _ = signals.drainPermits();
+                return signaled;
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                throw new CancellationException();
+            }
+        }
+
+        /** Thread-safe. */
+        void wake() {
+            signals.release();
+        }
+
+        @Override
+        public void close() {
+            call.cancel();
+        }
+    }
+}

@@ -1,0 +1,77 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.standby;
+
+import dev.nightjar.common.fs.FileErrors;
+import dev.nightjar.rpc.Errors;
+import dev.nightjar.rpc.RpcException;
+import java.io.UncheckedIOException;
+import java.util.Objects;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletionException;
+
+/** Why a standby cannot do something. The message is for operators. */
+public final class StandbyException extends RuntimeException {
+
+    private static final long serialVersionUID = 1L;
+
+    /** What to do about a failure. */
+    public enum Kind {
+        /** It may be gone at the next attempt. A command that was proposed may still take effect. */
+        TRANSIENT,
+        /** It lasts until something else changes. */
+        REFUSED,
+        /** The source does not continue the standby's data, so following must stop for good. */
+        DIVERGED
+    }
+
+    private final Kind kind;
+
+    public StandbyException(Kind kind, String message) {
+        super(message, null, false, false);
+        this.kind = kind;
+    }
+
+    public Kind kind() {
+        return kind;
+    }
+
+    static StandbyException transientFailure(String message) {
+        return new StandbyException(Kind.TRANSIENT, message);
+    }
+
+    static StandbyException refused(String message) {
+        return new StandbyException(Kind.REFUSED, message);
+    }
+
+    static StandbyException diverged(String reason) {
+        return new StandbyException(
+                Kind.DIVERGED, "the source was restored, emptied or replaced, or is corrupt: " + reason);
+    }
+
+    /** Classifies any failure. One that is not expected counts as refused. */
+    public static StandbyException of(Throwable failure) {
+        return switch (failure) {
+            case StandbyException known -> known;
+            case CompletionException e when e.getCause() != null -> of(e.getCause());
+            case RpcException e ->
+                new StandbyException(Errors.isTransient(e.status()) ? Kind.TRANSIENT : Kind.REFUSED, describe(e));
+            case CancellationException _ -> transientFailure("the operation was canceled");
+            case UncheckedIOException e -> refused(FileErrors.describe(Objects.requireNonNull(e.getCause())));
+            default -> refused(failure.toString());
+        };
+    }
+
+    private static String describe(RpcException error) {
+        Throwable cause = error.getCause();
+        while (cause != null && cause.getCause() != null) {
+            cause = cause.getCause();
+        }
+        String text = Errors.text(error.status());
+        return cause != null && cause.getMessage() != null
+                ? text + ": " + cause.getMessage()
+                : Errors.isAuthError(error.status()) ? text + "; a standby needs the role root at its source" : text;
+    }
+}

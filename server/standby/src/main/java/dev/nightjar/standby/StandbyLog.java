@@ -1,0 +1,206 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.standby;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.internal.Chunk;
+import dev.nightjar.api.internal.StandbyCommand;
+import dev.nightjar.api.internal.StandbyState;
+import dev.nightjar.api.v1.StandbyStatus;
+import dev.nightjar.core.ApiError;
+import dev.nightjar.core.apply.CommandType;
+import dev.nightjar.core.apply.Registries;
+import dev.nightjar.core.apply.Result;
+import dev.nightjar.core.mvcc.MvccStore;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Queue;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.Function;
+
+/** The leader's access to the replicated state during one term. Thread-safe. Methods throw {@link StandbyException}. */
+final class StandbyLog {
+
+    /** The size at which an entry is full. */
+    static final int ENTRY_BYTES = 256 << 10;
+
+    /** The longest that a waiting thread goes without checking whether it should stop. */
+    static final long POLL_MILLIS = 50;
+
+    private static final int MAX_ENTRIES_IN_FLIGHT = 8;
+
+    private final LocalCluster cluster;
+    private final long term;
+    private final BooleanSupplier closed;
+    private final Object stateLock = new Object();
+
+    /** Notified whenever a command has completed. */
+    private final Object applied = new Object();
+
+    StandbyLog(LocalCluster cluster, long term, BooleanSupplier closed) {
+        this.cluster = cluster;
+        this.term = term;
+        this.closed = closed;
+    }
+
+    MvccStore store() {
+        return cluster.store();
+    }
+
+    Registries registries() {
+        return cluster.registries();
+    }
+
+    long revision() {
+        return cluster.store().publishedRevision();
+    }
+
+    StandbyState state() {
+        return cluster.registries().standby().state();
+    }
+
+    StandbyStatus status() {
+        return state().getStatus();
+    }
+
+    boolean isLeading() {
+        return !closed.getAsBoolean() && cluster.leaderTerm() == term;
+    }
+
+    void requireLeading() {
+        if (!isLeading()) {
+            throw StandbyException.transientFailure("the standby's leader has changed");
+        }
+    }
+
+    /** Proposes a command. The future holds its error, if any. */
+    CompletableFuture<Result> propose(CommandType type, byte[] body) {
+        return cluster.propose(term, type, body).whenComplete((_, _) -> {
+            synchronized (applied) {
+                applied.notifyAll();
+            }
+        });
+    }
+
+    void commit(StandbyCommand.Builder command) {
+        await(propose(CommandType.STANDBY, command.build().toByteArray()));
+    }
+
+    /** Waits for a command, and throws its error. */
+    void await(CompletableFuture<Result> result) {
+        await(result::isDone, this::requireLeading);
+        ApiError error = result.join().errorOrNull();
+        if (error == ApiError.KEY_NOT_FOUND) {
+            throw StandbyException.diverged(
+                    "its revision " + (revision() + 1) + " does not continue the history of a key");
+        }
+        if (error != null) {
+            throw StandbyException.transientFailure("the standby cannot write: " + error.text());
+        }
+    }
+
+    /** Waits for a condition that commands bring about, for as long as {@code check} does not throw. */
+    void await(BooleanSupplier condition, Runnable check) {
+        while (!condition.getAsBoolean()) {
+            check.run();
+            synchronized (applied) {
+                try {
+                    if (!condition.getAsBoolean()) {
+                        applied.wait(POLL_MILLIS);
+                    }
+                } catch (InterruptedException e) {
+                    Thread.currentThread().interrupt();
+                    throw new CancellationException();
+                }
+            }
+        }
+    }
+
+    /** Waits for a time, for as long as {@code check} does not throw. */
+    void pause(Duration time, Runnable check) {
+        long startNanos = System.nanoTime();
+        await(() -> System.nanoTime() - startNanos >= time.toNanos(), check);
+    }
+
+    /** Waits for all earlier commands, whose outcome may be unknown, and drops what they have staged. */
+    void settle() {
+        commit(StandbyCommand.newBuilder().setUnstage(true));
+    }
+
+    void compact(long revision) {
+        if (revision > Math.max(0, store().compactedRevision())) {
+            var command = StandbyCommand.newBuilder().setCompact(revision);
+            CompletableFuture<Result> result =
+                    propose(CommandType.STANDBY, command.build().toByteArray());
+            await(result::isDone, this::requireLeading);
+            if (result.join().errorOrNull() != ApiError.COMPACTED) { // another thread was first
+                await(result);
+            }
+        }
+    }
+
+    /** Changes the state, unless the change has no effect. */
+    void update(Consumer<StandbyState.Builder> change) {
+        synchronized (stateLock) {
+            StandbyState.Builder next = state().toBuilder();
+            change.accept(next);
+            if (!next.build().equals(state())) {
+                commit(StandbyCommand.newBuilder().setState(next));
+            }
+        }
+    }
+
+    void updateStatus(Consumer<StandbyStatus.Builder> change) {
+        update(state -> change.accept(state.getStatusBuilder()));
+    }
+
+    /** Commits a command that includes the next state, which it derives from the current one. */
+    void commitWithState(Function<StandbyState.Builder, StandbyCommand.Builder> command) {
+        synchronized (stateLock) {
+            commit(command.apply(state().toBuilder()));
+        }
+    }
+
+    /** Proposes commands in order, with several in flight. Not thread-safe. */
+    final class Pipeline {
+
+        private final Queue<CompletableFuture<Result>> inFlight = new ArrayDeque<>();
+        private final Runnable onApplied;
+
+        /** @param onApplied must not block */
+        Pipeline(Runnable onApplied) {
+            this.onApplied = onApplied;
+        }
+
+        /** Waits until there is capacity for the command. */
+        void add(StandbyCommand.Builder command) {
+            if (inFlight.size() == MAX_ENTRIES_IN_FLIGHT) {
+                await(inFlight.remove());
+            }
+            CompletableFuture<Result> result =
+                    propose(CommandType.STANDBY, command.build().toByteArray());
+            inFlight.add(result);
+            var _ = result.thenRun(onApplied);
+        }
+
+        /** Adds a part of the staged file, and returns the offset after it. */
+        long stage(long offset, ByteString data) {
+            add(StandbyCommand.newBuilder()
+                    .setStage(Chunk.newBuilder().setOffset(offset).setData(data)));
+            return offset + data.size();
+        }
+
+        /** Returns the number of commands in flight, and throws the error of any that has failed. */
+        int pending() {
+            while (!inFlight.isEmpty() && inFlight.element().isDone()) {
+                await(inFlight.remove());
+            }
+            return inFlight.size();
+        }
+    }
+}

@@ -1,0 +1,135 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.standby;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.api.authpb.Role;
+import dev.nightjar.api.authpb.User;
+import dev.nightjar.api.etcdserverpb.AuthGrpc;
+import dev.nightjar.api.etcdserverpb.AuthRoleGetRequest;
+import dev.nightjar.api.etcdserverpb.AuthRoleListRequest;
+import dev.nightjar.api.etcdserverpb.AuthStatusRequest;
+import dev.nightjar.api.etcdserverpb.AuthStatusResponse;
+import dev.nightjar.api.etcdserverpb.AuthUserGetRequest;
+import dev.nightjar.api.etcdserverpb.AuthUserListRequest;
+import dev.nightjar.api.internal.StandbyCommand;
+import dev.nightjar.api.internal.Users;
+import dev.nightjar.core.auth.AuthSnapshot;
+import dev.nightjar.rpc.Errors;
+import dev.nightjar.rpc.RpcException;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+
+/**
+ * Copies the source's users and roles when its auth revision changes. Rights come from the API, so a revocation does not
+ * wait for the snapshot that passwords need. Thread-safe.
+ */
+final class UserSync {
+
+    private static final String ROOT = "root";
+
+    private final SourceMember member;
+    private final StandbyLog log;
+
+    /** The source's state when the rights were last copied. */
+    private boolean enabled;
+
+    private volatile long revision = -1;
+
+    UserSync(SourceMember member, StandbyLog log) {
+        this.member = member;
+        this.log = log;
+    }
+
+    private AuthSnapshot own() {
+        return log.registries().auth().view().snapshot();
+    }
+
+    /** Copies everything but passwords. A new user has none until {@link #copyPasswords}. */
+    synchronized void copyRights() {
+        AuthStatusResponse status = member.call(AuthGrpc.getAuthStatusMethod(), AuthStatusRequest.getDefaultInstance());
+        if (status.getEnabled() == enabled && status.getAuthRevision() == revision) {
+            return;
+        }
+        Users.Builder users = Users.newBuilder().setEnabled(status.getEnabled()).setRevision(status.getAuthRevision());
+        try {
+            readUsers(users);
+            readRoles(users);
+        } catch (RpcException e) {
+            if (Errors.text(e.status()).endsWith("name not found")) {
+                revision = Long.MAX_VALUE; // deleted since it was listed, so everything is read again
+                return;
+            }
+            throw e;
+        }
+        // Changes during the reads have raised the revision, and are copied by the next call.
+        commit(users);
+        enabled = status.getEnabled();
+        revision = status.getAuthRevision();
+    }
+
+    private void readUsers(Users.Builder users) {
+        Map<ByteString, User> known = byName(own().users());
+        for (String name : member.call(AuthGrpc.getUserListMethod(), AuthUserListRequest.getDefaultInstance())
+                .getUsersList()) {
+            var request = AuthUserGetRequest.newBuilder().setName(name).build();
+            User user = known.getOrDefault(
+                    request.getNameBytes(),
+                    User.newBuilder().setName(request.getNameBytes()).build());
+            users.addUsers(user.toBuilder()
+                    .clearRoles()
+                    .addAllRoles(
+                            member.call(AuthGrpc.getUserGetMethod(), request).getRolesList()));
+        }
+    }
+
+    private void readRoles(Users.Builder users) {
+        for (String name : member.call(AuthGrpc.getRoleListMethod(), AuthRoleListRequest.getDefaultInstance())
+                .getRolesList()) {
+            var request = AuthRoleGetRequest.newBuilder().setRole(name).build();
+            Role.Builder role = Role.newBuilder().setName(request.getRoleBytes());
+            if (!name.equals(ROOT)) { // whose permissions are reported, but neither stored nor used
+                role.addAllKeyPermission(
+                        member.call(AuthGrpc.getRoleGetMethod(), request).getPermList());
+            }
+            users.addRoles(role);
+        }
+    }
+
+    private static Map<ByteString, User> byName(List<User> users) {
+        return users.stream().collect(Collectors.toMap(User::getName, user -> user));
+    }
+
+    /** Returns whether passwords may have changed up to the last {@link #copyRights}. The API does not tell. */
+    boolean needsPasswords() {
+        return revision > log.state().getPasswordRevision();
+    }
+
+    /** Takes only the passwords from a snapshot, whose rights may be older than those that were copied. */
+    synchronized void copyPasswords(AuthSnapshot snapshot) {
+        copyRights();
+        if (revision == Long.MAX_VALUE) {
+            return;
+        }
+        Map<ByteString, User> stored = byName(snapshot.users());
+        AuthSnapshot own = own();
+        Users.Builder users = Users.newBuilder()
+                .setEnabled(own.enabled())
+                .setRevision(revision)
+                .addAllRoles(own.roles());
+        for (User user : own.users()) {
+            users.addUsers(stored.getOrDefault(user.getName(), user).toBuilder()
+                    .clearRoles()
+                    .addAllRoles(user.getRolesList()));
+        }
+        commit(users);
+        log.update(state -> state.setPasswordRevision(snapshot.revision()));
+    }
+
+    private void commit(Users.Builder users) {
+        log.commit(StandbyCommand.newBuilder().setUsers(users));
+    }
+}
