@@ -272,7 +272,9 @@ final class ServerStartup {
         StandbyRegistry registry = node.registries.standby();
         StandbyConfig flags = config.standby();
         if (flags != null) {
-            awaitCluster(node, StandbyStartup.begin(flags, node.writes, node.threads));
+            if (!registry.exists()) {
+                awaitCluster(node, StandbyStartup.begin(flags, node.writes, node.threads));
+            }
             StandbyStartup.requireStandby(registry, config.member().dataDir());
         }
         once(node, registry::exists, () -> {

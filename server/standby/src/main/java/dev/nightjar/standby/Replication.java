@@ -77,7 +77,7 @@ final class Replication implements AutoCloseable {
         }
         log.settle();
         repeat("heartbeat", SECOND, this::heartbeat);
-        threads.start("nightjar-standby-watchdog", () -> run(() -> log.await(() -> false, this::check)));
+
         if (log.status().getState() == State.BOOTSTRAPPING || !verifyNow(member)) {
             snapshots.load(member, log);
             hashInterval.expire();
@@ -133,9 +133,7 @@ final class Replication implements AutoCloseable {
             long own = log.revision();
             long revision = member.revisionFrom(own);
             heartbeatNanos = System.nanoTime();
-            if (wasVerified || log.status().getState() == State.BOOTSTRAPPING) {
-                progress.record(revision, log.revision(), cluster.millis());
-            }
+            progress.record(revision, log.revision(), cluster.millis());
             Fence.liftFailed(member, log.state());
             if (wasVerified) {
                 copyCompaction();

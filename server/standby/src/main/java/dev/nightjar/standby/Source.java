@@ -151,14 +151,18 @@ final class Source implements AutoCloseable {
             return leader;
         }
         SortedSet<String> reasons = new TreeSet<>();
+        StandbyException.Kind kind = StandbyException.Kind.TRANSIENT;
         for (Candidate candidate : failed) {
             StandbyException error = Objects.requireNonNull(candidate.error);
             if (error.kind() == StandbyException.Kind.DIVERGED) {
                 throw error;
             }
+            if (error.kind() == StandbyException.Kind.REFUSED) {
+                kind = StandbyException.Kind.REFUSED; // such as a wrong password, which the source would hash each time
+            }
             reasons.add(candidate.endpoint + " (" + error.getMessage() + ")");
         }
-        throw StandbyException.transientFailure("no member of the source is available: " + String.join(", ", reasons));
+        throw new StandbyException(kind, "no member of the source is available: " + String.join(", ", reasons));
     }
 
     /** Fails all calls, also later ones. Does not block. */

@@ -161,9 +161,7 @@ public final class Standby implements AutoCloseable {
         }
         Promotion request = new Promotion(force, new CompletableFuture<>());
         Promotion running = Objects.requireNonNullElse(promotion.compareAndExchange(null, request), request);
-        if (closed) {
-            reject(StandbyException.transientFailure("the member is stopping"));
-        }
+        respondIfStopped();
         return running.force == force
                 ? running.result.copy()
                 : CompletableFuture.failedFuture(StandbyException.refused("another promotion is in progress"));
@@ -189,14 +187,20 @@ public final class Standby implements AutoCloseable {
         return new StandbyLog(cluster, term == 0 ? -1 : term, () -> closed);
     }
 
+    /** Returns whether nothing is left to do, ever. */
+    private boolean isFinished() {
+        return registry.state().getStatus().getState() == State.DETACHED
+                && cluster.registries().lessor().heldCount() == 0;
+    }
+
     private void run() {
-        while (!closed) {
+        while (!closed && !isFinished()) {
             StandbyLog log = leaderLog();
             try {
                 log.requireLeading();
                 log.settle();
                 followedNanos = System.nanoTime();
-                while (true) {
+                while (!isFinished()) {
                     log.requireLeading();
                     step(log);
                 }
@@ -211,7 +215,15 @@ public final class Standby implements AutoCloseable {
                 log.await(() -> closed || System.nanoTime() - startNanos >= delay.toNanos(), () -> {});
             }
         }
-        reject(StandbyException.transientFailure("the member is stopping"));
+        respondIfStopped();
+    }
+
+    private void respondIfStopped() {
+        if (isFinished()) {
+            complete(Duration.ZERO);
+        } else if (closed) {
+            reject(StandbyException.transientFailure("the member is stopping"));
+        }
     }
 
     private void step(StandbyLog log) {
@@ -222,12 +234,8 @@ public final class Standby implements AutoCloseable {
             case PROMOTING -> log.updateStatus(status -> status.setState(State.FOLLOWING));
             case BOOTSTRAPPING, FOLLOWING -> follow(log);
             case HALTED -> stayHalted(log);
-            case PROMOTED -> watchSource(log);
-            default -> {
-                releaseLeases(log);
-                complete(Duration.ZERO);
-                idle(log, IDLE_DELAY);
-            }
+            case PROMOTED -> watchSource(log, null);
+            default -> releaseLeases(log);
         }
     }
 
@@ -421,10 +429,6 @@ public final class Standby implements AutoCloseable {
     }
 
     // ---- After the promotion
-
-    private void watchSource(StandbyLog log) {
-        watchSource(log, null);
-    }
 
     /** @param fulfilled a request that only waits for the first look at the source */
     private void watchSource(StandbyLog log, @Nullable Promotion fulfilled) {

@@ -25,6 +25,9 @@ public final class SourceSnapshot {
     /** For a snapshot that a leader has accepted, because members must agree whatever their own version is. */
     static final String ANY_VERSION = "999.0";
 
+    /** Bounds the memory of a comparison. Only a compaction in progress leaves old changes of so many keys. */
+    private static final int MAX_DIFFERING_KEYS = 100_000;
+
     private final MemorySegment database;
     private final long compactedRevision;
 
@@ -99,7 +102,7 @@ public final class SourceSnapshot {
         }
 
         /** @param change null for the revision to which a restore has skipped */
-        void add(RevisionKey key, @Nullable KeyValue change, long size) {
+        void add(RevisionKey key, @Nullable KeyValue change, long size) throws IOException {
             revision = Math.max(revision, key.revision());
             bytes += size;
             if (store == null || conflict != null) {
@@ -110,8 +113,11 @@ public final class SourceSnapshot {
             } else if (key.revision() <= ownRevision) {
                 if (own(store, change, own -> key.tombstone() ? own == null : isEqual(own, change))) {
                     differing.remove(change.getKey());
-                } else {
-                    differing.add(change.getKey());
+                } else if (own(store, change, own -> own != null && own.modRevision() < key.revision())) {
+                    conflict = describe(change.getKey());
+                } else if (differing.add(change.getKey()) && differing.size() > MAX_DIFFERING_KEYS) {
+                    throw new IOException(
+                            "too many keys differ from the standby's; the source is compacting, or was replaced");
                 }
             } else if (!key.tombstone()
                     && change.getCreateRevision() <= ownRevision
