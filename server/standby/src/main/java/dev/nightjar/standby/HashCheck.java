@@ -6,68 +6,86 @@ package dev.nightjar.standby;
 
 import dev.nightjar.api.etcdserverpb.HashKVRequest;
 import dev.nightjar.api.etcdserverpb.HashKVResponse;
+import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
+import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.core.mvcc.KvHash;
+import dev.nightjar.core.mvcc.RangeQuery;
 import dev.nightjar.core.mvcc.RevisionCompactedException;
 import dev.nightjar.rpc.Errors;
 import dev.nightjar.rpc.Rpc;
 import dev.nightjar.rpc.RpcException;
-import java.time.Duration;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** Compares the standby's hash with that of a member of the source, at the standby's newest revision. Thread-safe. */
 final class HashCheck {
 
-    /** An etcd without keys also hashes what it has compacted and not yet removed, so a difference is confirmed. */
-    private static final Duration CONFIRMATION_DELAY = Duration.ofSeconds(2);
-
     private final LocalCluster cluster;
     private final StandbyLog log;
-    private final Runnable checkOpen;
     private final BooleanSupplier canceled;
+    private final AtomicInteger running = new AtomicInteger();
 
-    /** @param checkOpen throws once {@code canceled} is true */
-    HashCheck(LocalCluster cluster, StandbyLog log, Runnable checkOpen, BooleanSupplier canceled) {
+    HashCheck(LocalCluster cluster, StandbyLog log, BooleanSupplier canceled) {
         this.cluster = cluster;
         this.log = log;
-        this.checkOpen = checkOpen;
         this.canceled = canceled;
     }
 
-    private record Comparison(KvHash own, int sourceHash) {
-        boolean differs() {
-            return own.hash() != sourceHash;
-        }
+    private record Comparison(KvHash own, int sourceHash) {}
+
+    /** Returns whether a member of the source may be hashing, during which etcd applies no writes. */
+    boolean isRunning() {
+        return running.get() > 0;
     }
 
     /**
      * Records the revision if the hashes are equal, and then repeats the source's compaction.
      *
-     * @return false if they cannot be compared, because the source has compacted that revision
+     * @return false if they cannot be compared, because of a compaction at the source
      * @throws StandbyException which is {@code DIVERGED} if they differ
      */
     boolean verify(SourceMember member) {
-        Comparison first = compare(member);
-        Comparison result = first;
-        if (first != null && first.differs()) {
-            log.pause(CONFIRMATION_DELAY, checkOpen);
-            result = Objects.requireNonNullElse(compare(member), first);
-        }
+        Comparison result = compare(member);
         if (result == null) {
             return false;
         }
         KvHash own = result.own;
-        if (result.differs()) {
+        if (own.hash() != result.sourceHash) {
             throw StandbyException.diverged(
                     "its hash at revision " + own.revision() + " is " + Integer.toUnsignedString(result.sourceHash)
                             + ", and the standby's is " + Integer.toUnsignedString(own.hash()));
         }
         log.compact(own.compactedRevision());
-        log.updateStatus(status -> status.setVerifiedRevision(own.revision()).setVerifiedTimeMs(cluster.millis()));
+        log.update(member.position()
+                .andThen(state -> state.getStatusBuilder()
+                        .setVerifiedRevision(own.revision())
+                        .setVerifiedTimeMs(cluster.millis())));
         return true;
+    }
+
+    /** While no key exists, etcd's hash also covers what it has compacted and not yet removed. */
+    private boolean isRemovingLastKeys(SourceMember member, KvHash own) {
+        byte[] all = SourceMember.ZERO.toByteArray();
+        if (own.compactedRevision() <= 0
+                || log.store()
+                                .range(RangeQuery.range(all, all)
+                                        .atRevision(own.revision())
+                                        .withCountOnly())
+                                .count()
+                        > 0) {
+            return false;
+        }
+        var count = RangeRequest.newBuilder()
+                .setKey(SourceMember.ZERO)
+                .setRangeEnd(SourceMember.ZERO)
+                .setRevision(own.revision())
+                .setCountOnly(true);
+        return Rpc.join(member.startSlow(KVGrpc.getRangeMethod(), count.build()))
+                        .getCount()
+                == 0;
     }
 
     private @Nullable Comparison compare(SourceMember member) {
@@ -82,6 +100,7 @@ final class HashCheck {
         var request = HashKVRequest.newBuilder()
                 .setRevision(compacted == revision ? 0 : revision)
                 .build();
+        running.incrementAndGet();
         CompletableFuture<HashKVResponse> pending = member.startSlow(MaintenanceGrpc.getHashKVMethod(), request);
         try {
             KvHash own = log.store().computeHash(revision, compacted, canceled);
@@ -92,9 +111,10 @@ final class HashCheck {
             long hashed = source.getHashRevision() != 0
                     ? source.getHashRevision()
                     : request.getRevision() != 0 ? revision : source.getHeader().getRevision();
-            return hashed == revision && source.getCompactRevision() == own.compactedRevision()
-                    ? new Comparison(own, source.getHash())
-                    : null;
+            boolean comparable = hashed == revision
+                    && source.getCompactRevision() == own.compactedRevision()
+                    && (own.hash() == source.getHash() || !isRemovingLastKeys(member, own));
+            return comparable ? new Comparison(own, source.getHash()) : null;
         } catch (RevisionCompactedException e) {
             return null;
         } catch (RpcException e) {
@@ -102,6 +122,8 @@ final class HashCheck {
                 return null;
             }
             throw e;
+        } finally {
+            running.decrementAndGet();
         }
     }
 }

@@ -6,7 +6,6 @@ package dev.nightjar.standby;
 
 import dev.nightjar.api.v1.StandbyStatus.State;
 import dev.nightjar.common.ThreadTracker;
-import dev.nightjar.rpc.Errors;
 import dev.nightjar.rpc.RpcException;
 import java.time.Duration;
 import java.util.List;
@@ -35,6 +34,9 @@ final class Replication implements AutoCloseable {
     /** etcd logs an entry for each request of its auth status. */
     private static final Duration RIGHTS_INTERVAL = Duration.ofSeconds(2);
 
+    /** For how long a task may fail while the heartbeat succeeds. */
+    private static final Duration TASK_TIMEOUT = Duration.ofSeconds(15);
+
     private final LocalCluster cluster;
     private final StandbyLog log;
     private final Snapshots snapshots;
@@ -54,7 +56,6 @@ final class Replication implements AutoCloseable {
 
     private volatile boolean verified;
     private volatile boolean paused;
-    private long heartbeatNanos = System.nanoTime();
 
     /** Connects. The caller must close {@code source} after this. */
     Replication(LocalCluster cluster, StandbyLog log, Source source, Snapshots snapshots, SourceProgress progress) {
@@ -64,29 +65,26 @@ final class Replication implements AutoCloseable {
         this.snapshots = snapshots;
         this.progress = progress;
         member = source.connect(log.status().getSourceClusterId());
-        hashes = new HashCheck(cluster, log, this::check, () -> failure.get() != null);
+        hashes = new HashCheck(cluster, log, () -> failure.get() != null);
         leases = new LeaseSync(member, log);
         users = new UserSync(member, log);
     }
 
     /** Blocks until the standby's data is verified, and then follows in the background. */
     void start() {
-        if (member.clusterId() == cluster.clusterId()) {
-            throw StandbyException.refused(
-                    "the source has this cluster's ID; start the standby on an empty directory with another --initial-cluster-token");
-        }
         log.settle();
-        repeat("heartbeat", SECOND, this::heartbeat);
-
-        if (log.status().getState() == State.BOOTSTRAPPING || !verifyNow(member)) {
+        repeat("heartbeat", SECOND, SourceMember.TIMEOUT, this::heartbeat);
+        boolean bootstrapping = log.status().getState() == State.BOOTSTRAPPING;
+        if (bootstrapping || !verifyNow(member)) {
+            setError(bootstrapping ? "" : "loading a snapshot, because the source has compacted its history");
             snapshots.load(member, log);
             hashInterval.expire();
         }
         verified = true;
         threads.start("nightjar-standby-changes", () -> run(this::copyChanges));
-        repeat("rights", RIGHTS_INTERVAL, users::copyRights);
-        repeat("leases", SECOND, this::copyLeases);
-        repeat("checks", SECOND, this::checkAndCopyPasswords);
+        repeat("rights", RIGHTS_INTERVAL, TASK_TIMEOUT, users::copyRights);
+        repeat("leases", SECOND, TASK_TIMEOUT, this::copyLeases);
+        repeat("checks", SECOND, TASK_TIMEOUT, this::checkAndCopyPasswords);
     }
 
     /** Throws why this has ended, if it has. */
@@ -98,14 +96,24 @@ final class Replication implements AutoCloseable {
         log.requireLeading();
     }
 
-    private void repeat(String name, Duration delay, Runnable task) {
+    /** An election at the source or a long hash fails calls for a while, but does not interrupt the watch. */
+    private void repeat(String name, Duration delay, Duration timeout, Runnable task) {
         threads.start(
                 "nightjar-standby-" + name,
                 () -> run(() -> {
-                    while (true) {
-                        task.run();
+                    for (long workedNanos = System.nanoTime(); ; check()) {
+                        boolean hashing = hashes.isRunning();
+                        try {
+                            task.run();
+                            workedNanos = System.nanoTime();
+                        } catch (RpcException | StandbyException e) {
+                            workedNanos = hashing || hashes.isRunning() ? System.nanoTime() : workedNanos;
+                            if (StandbyException.of(e).kind() != StandbyException.Kind.TRANSIENT
+                                    || System.nanoTime() - workedNanos >= timeout.toNanos()) {
+                                throw e;
+                            }
+                        }
                         log.pause(delay, this::check);
-                        check();
                     }
                 }));
     }
@@ -128,22 +136,12 @@ final class Replication implements AutoCloseable {
     }
 
     private void heartbeat() {
-        try {
-            boolean wasVerified = verified;
-            long own = log.revision();
-            long revision = member.revisionFrom(own);
-            heartbeatNanos = System.nanoTime();
-            progress.record(revision, log.revision(), cluster.millis());
-            Fence.liftFailed(member, log.state());
-            if (wasVerified) {
-                copyCompaction();
-            }
-        } catch (RpcException e) {
-            // An election at the source does not interrupt the watch.
-            if (!Errors.isTransient(e.status())
-                    || System.nanoTime() - heartbeatNanos >= SourceMember.TIMEOUT.toNanos()) {
-                throw e;
-            }
+        boolean wasVerified = verified;
+        long revision = member.revisionFrom(log.revision());
+        progress.record(revision, log.revision(), cluster.millis());
+        Fence.liftFailed(member, log.state());
+        if (wasVerified) {
+            copyCompaction();
         }
     }
 
@@ -152,8 +150,8 @@ final class Replication implements AutoCloseable {
         if (compacted <= log.revision()) {
             log.compact(compacted);
         } else if (paused) {
-            throw StandbyException.transientFailure(
-                    "the source has compacted revisions that the standby had no space for");
+            var _ = fail(StandbyException.transientFailure(
+                    "the source has compacted revisions that the standby had no space for"));
         }
     }
 
@@ -212,15 +210,15 @@ final class Replication implements AutoCloseable {
         return hashInterval.run(() -> hashes.verify(other));
     }
 
-    /** The member that is followed may have become the leader. */
+    /** A hash would delay the changes from the member that is followed, which may also have become the leader. */
     private void verifyOnFollower() {
-        try (SourceMember follower = source.connect(member.clusterId())) {
+        try (SourceMember follower = source.connect(member.clusterId(), member.memberId())) {
             var _ = verifyNow(follower);
         }
     }
 
     private void copyPasswords() {
-        try (SourceMember follower = source.connect(member.clusterId())) {
+        try (SourceMember follower = source.connect(member.clusterId(), member.memberId())) {
             users.copyPasswords(passwordInterval.run(() -> snapshots.readAuth(follower)));
         }
     }

@@ -7,6 +7,7 @@ package dev.nightjar.standby;
 import com.google.protobuf.ByteString;
 import dev.nightjar.api.internal.StagedSnapshot;
 import dev.nightjar.api.internal.StandbyCommand;
+import dev.nightjar.api.internal.StandbyState;
 import dev.nightjar.api.v1.StandbyStatus.State;
 import dev.nightjar.common.fs.FileErrors;
 import dev.nightjar.common.fs.OwnerOnlyFiles;
@@ -19,6 +20,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -54,6 +56,10 @@ final class Snapshots {
      */
     void load(SourceMember member, StandbyLog log) {
         boolean first = log.status().getState() == State.BOOTSTRAPPING;
+        if (!first) {
+            member.requireSameLog(log.state());
+        }
+        Consumer<StandbyState.Builder> position = member.position();
         long requestMillis = cluster.millis();
         var _ = download(member, first ? "bootstrap" : "compacted", (snapshot, file) -> {
             SourceSnapshot.Content content = snapshot.examine(first ? null : log.store());
@@ -70,6 +76,7 @@ final class Snapshots {
             stage(file, log);
             long authRevision = snapshot.auth().revision();
             log.commitWithState(state -> {
+                position.accept(state);
                 state.setPasswordRevision(authRevision)
                         .getStatusBuilder()
                         .setState(State.FOLLOWING)

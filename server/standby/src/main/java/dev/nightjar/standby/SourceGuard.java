@@ -8,7 +8,6 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.api.etcdserverpb.KVGrpc;
 import dev.nightjar.api.etcdserverpb.RangeRequest;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
-import dev.nightjar.api.internal.StandbyState;
 import dev.nightjar.api.v1.StandbyStatus;
 import dev.nightjar.api.v1.StandbyStatus.State;
 import dev.nightjar.rpc.Rpc;
@@ -25,7 +24,6 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -56,22 +54,7 @@ final class SourceGuard {
         this.log = log;
         this.source = source;
         this.endpoints = endpoints;
-        waitingFor = addresses(endpoints, log.state());
-    }
-
-    /**
-     * Returns where clients may reach the source. The endpoints alone may be a load balancer or only some members. An
-     * advertised local address is left out if the source is on other machines.
-     */
-    static List<String> addresses(List<String> endpoints, StandbyState state) {
-        boolean local = endpoints.stream().anyMatch(SourceGuard::isLocal);
-        Stream<String> advertised =
-                state.getMemberUrlsList().stream().filter(url -> url.startsWith("http") && (local || !isLocal(url)));
-        return Stream.concat(endpoints.stream(), advertised).distinct().toList();
-    }
-
-    private static boolean isLocal(String url) {
-        return url.matches("https?://(localhost|127\\.[\\d.]+|0\\.0\\.0\\.0|\\[::1?]):.*");
+        waitingFor = Source.addresses(endpoints, log.state());
     }
 
     List<String> waitingFor() {
@@ -91,7 +74,7 @@ final class SourceGuard {
             }
             guard(member);
             aliveNanos = System.nanoTime();
-            waitingFor = addresses(endpoints, log.state());
+            waitingFor = Source.addresses(endpoints, log.state());
         } catch (RpcException | StandbyException e) {
             log.requireLeading();
             if (member != null) {
@@ -164,7 +147,7 @@ final class SourceGuard {
 
     /** A source that was lost before it could be fenced may come back with its writes enabled, so it is never left. */
     private void onUnavailable(StandbyException cause) {
-        waitingFor = addresses(endpoints, log.state()).stream()
+        waitingFor = Source.addresses(endpoints, log.state()).stream()
                 .filter(url -> !refuses(url))
                 .toList();
         if (!waitingFor.isEmpty()) {

@@ -20,6 +20,9 @@ import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.api.etcdserverpb.WatchGrpc;
 import dev.nightjar.api.etcdserverpb.WatchRequest;
 import dev.nightjar.api.etcdserverpb.WatchResponse;
+import dev.nightjar.api.internal.StandbyState;
+import dev.nightjar.api.v1.FindRevisionRequest;
+import dev.nightjar.api.v1.HistoryGrpc;
 import dev.nightjar.api.v1.SubscribeRequest;
 import dev.nightjar.api.v1.SubscriptionGrpc;
 import dev.nightjar.rpc.Call;
@@ -41,6 +44,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** The connection to one member of the source. Thread-safe. Methods block, and throw {@link RpcException}. */
@@ -57,11 +61,14 @@ final class SourceMember implements AutoCloseable {
     private final MemberConnection connection;
     private final Rpc rpc;
     private final Rpc slowRpc;
+    private final long ownClusterId;
     private final Runnable onClose;
     private volatile long clusterId;
     private volatile boolean leader;
+    private volatile long memberId;
 
-    SourceMember(MemberConnection connection, CallbackThreads threads, Runnable onClose) {
+    SourceMember(MemberConnection connection, CallbackThreads threads, long ownClusterId, Runnable onClose) {
+        this.ownClusterId = ownClusterId;
         this.connection = connection;
         this.onClose = onClose;
         rpc = new Rpc(() -> connection, threads, TIMEOUT);
@@ -74,11 +81,17 @@ final class SourceMember implements AutoCloseable {
         StatusResponse status = status();
         checkCluster(status.getHeader());
         clusterId = status.getHeader().getClusterId();
-        leader = status.getLeader() == status.getHeader().getMemberId();
+        memberId = status.getHeader().getMemberId();
+        leader = status.getLeader() == memberId;
+
         var _ = revision();
     }
 
     private void checkCluster(ResponseHeader header) {
+        if (header.getClusterId() == ownClusterId) {
+            throw StandbyException.transientFailure(
+                    "it has the standby's own cluster ID: it leads to the standby, or that needs another --initial-cluster-token");
+        }
         if (clusterId != 0 && header.getClusterId() != clusterId) {
             throw StandbyException.diverged(connection.endpoint() + " belongs to cluster "
                     + Long.toHexString(header.getClusterId()) + " instead of " + Long.toHexString(clusterId));
@@ -87,6 +100,43 @@ final class SourceMember implements AutoCloseable {
 
     long clusterId() {
         return clusterId;
+    }
+
+    /** Returns 0 unless the member has reported the expected cluster ID. */
+    long memberId() {
+        return memberId;
+    }
+
+    private boolean isEtcd() {
+        try {
+            var _ = call(HistoryGrpc.getFindRevisionMethod(), FindRevisionRequest.getDefaultInstance());
+            return false;
+        } catch (RpcException e) {
+            if (e.status().getCode() == Status.Code.UNIMPLEMENTED) {
+                return true;
+            }
+            throw e;
+        }
+    }
+
+    /** Adds the source's Raft position to a state, for {@link #requireSameLog}. */
+    Consumer<StandbyState.Builder> position() {
+        long index = status().getRaftIndex();
+        long revision = revision();
+        return state -> state.setSourceIndex(index).setSourceIndexRevision(revision);
+    }
+
+    /**
+     * Throws if the source has started a new Raft log since a recorded position, as every restore does. etcd takes an entry
+     * for each revision, so further writes do not hide that.
+     */
+    void requireSameLog(StandbyState state) {
+        long revisions = isEtcd() ? revision() - state.getSourceIndexRevision() : 0;
+        long index = status().getRaftIndex();
+        if (index - state.getSourceIndex() < revisions) {
+            throw StandbyException.diverged("its Raft log ends at index " + index + ", but had reached "
+                    + state.getSourceIndex() + " at revision " + state.getSourceIndexRevision());
+        }
     }
 
     boolean wasLeader() {

@@ -49,8 +49,10 @@ public final class Standby implements AutoCloseable {
     /** An interruption counts as the loss of the source after this long, which allows for an election there. */
     private static final Duration LOST_AFTER = Duration.ofSeconds(3);
 
-    /** An attempt that was refused may have taken a snapshot, so the next one waits for a multiple of its duration. */
+    /** An attempt that was refused may have taken a hash or a snapshot, so the next waits for a multiple of its time. */
     private static final int REFUSED_DELAY_FACTOR = 10;
+
+    private static final Duration MAX_DELAY = Duration.ofMinutes(10);
 
     /** More revisions than a source can have made since the last contact. */
     private static final long FORCED_REVISION_MARGIN = 1_000_000_000;
@@ -73,6 +75,9 @@ public final class Standby implements AutoCloseable {
 
     /** When the source was last followed. Confined to the thread. */
     private long followedNanos;
+
+    /** The delay after a connection that ends in a refusal; it doubles while they keep doing so. Confined to the thread. */
+    private Duration refusedDelay = IDLE_DELAY;
 
     /** A request to promote, whose result is the pause of writes. */
     private record Promotion(boolean force, CompletableFuture<Duration> result) {}
@@ -121,7 +126,7 @@ public final class Standby implements AutoCloseable {
             status.addAllWaitingFor(
                     current != null
                             ? current.waitingFor()
-                            : SourceGuard.addresses(List.of(status.getSource().split(",", -1)), state));
+                            : Source.addresses(List.of(status.getSource().split(",", -1)), state));
         }
         return status.build();
     }
@@ -250,7 +255,7 @@ public final class Standby implements AutoCloseable {
         if (config == null) {
             throw StandbyException.refused(NO_FLAG);
         }
-        Source opened = new Source(config);
+        Source opened = new Source(config, registry.state(), cluster.clusterId());
         source = opened;
         if (closed) {
             opened.abort();
@@ -263,16 +268,34 @@ public final class Standby implements AutoCloseable {
     private void follow(StandbyLog log) {
         long startNanos = System.nanoTime();
         StandbyException failure;
+        Duration delay = IDLE_DELAY;
         try (Source opened = openSource();
                 Replication current = new Replication(cluster, log, opened, snapshots, progress)) {
             failure = followUntilFailure(log, current);
+            boolean repeated = failure != null
+                    && failure.kind() == Kind.REFUSED
+                    && System.nanoTime() - startNanos < MAX_DELAY.toNanos();
+            refusedDelay = repeated ? min(refusedDelay.multipliedBy(2), MAX_DELAY) : IDLE_DELAY;
+            delay = refusedDelay;
         } catch (RpcException | StandbyException e) {
             failure = StandbyException.of(e);
         }
         if (failure != null) {
-            log.settle();
-            onFailure(log, failure, Duration.ofNanos(System.nanoTime() - Math.max(startNanos, followedNanos)));
+            if (registry.staged() != null || failure.kind() == Kind.DIVERGED) {
+                log.settle();
+            }
+            Duration attempt = Duration.ofNanos(System.nanoTime() - Math.max(startNanos, followedNanos));
+            onFailure(
+                    log,
+                    failure,
+                    failure.kind() == Kind.TRANSIENT
+                            ? RETRY_DELAY
+                            : min(attempt.multipliedBy(REFUSED_DELAY_FACTOR).plus(delay), MAX_DELAY));
         }
+    }
+
+    private static Duration min(Duration first, Duration second) {
+        return first.compareTo(second) < 0 ? first : second;
     }
 
     /** Returns null after a promotion. */
@@ -340,7 +363,7 @@ public final class Standby implements AutoCloseable {
         reject(StandbyException.refused(outcome + cause.getMessage()));
     }
 
-    private void onFailure(StandbyLog log, StandbyException failure, Duration attempt) {
+    private void onFailure(StandbyLog log, StandbyException failure, Duration delay) {
         String error = String.valueOf(failure.getMessage());
         if (failure.kind() == Kind.DIVERGED && !registry.isBootstrapping()) {
             LOG.atError()
@@ -360,29 +383,29 @@ public final class Standby implements AutoCloseable {
             }
         }
         Promotion request = promotion.get();
-        if (request != null && request.force && !isSourceAvailable(log)) {
+        if (request == null) {
+            idle(log, delay);
+        } else if (request.force && !isSourceAvailable(log)) {
             force(log);
-        } else if (request == null || lost) {
-            if (request != null) {
-                reject(StandbyException.refused(
-                        "the standby is not following: " + error + ". Use --force only if the source is lost"));
-            }
-            idle(
-                    log,
-                    failure.kind() == Kind.TRANSIENT
-                            ? RETRY_DELAY
-                            : attempt.multipliedBy(REFUSED_DELAY_FACTOR).plus(IDLE_DELAY));
+        } else if (lost) {
+            reject(StandbyException.refused("the standby is not following: " + error
+                    + (request.force
+                            ? ". The source responds, so stop it first"
+                            : ". Use --force only if the source is lost")));
         } else {
             log.pause(RETRY_DELAY, log::requireLeading);
         }
     }
 
+    /** A source that rejects the credentials may accept writes, and could not be fenced. */
     private boolean isSourceAvailable(StandbyLog log) {
-        try (Source opened = openSource();
-                SourceMember _ = opened.connect(log.status().getSourceClusterId())) {
+        boolean dialed = false;
+        try (Source opened = openSource()) {
+            dialed = true;
+            opened.connect(log.status().getSourceClusterId()).close();
             return true;
         } catch (StandbyException e) {
-            return false;
+            return dialed && e.kind() == Kind.REFUSED;
         }
     }
 
@@ -407,6 +430,7 @@ public final class Standby implements AutoCloseable {
 
     /** Skips all revisions that the source's clients may have seen. The request completes after an attempt to fence. */
     private void force(StandbyLog log) {
+        log.settle();
         long highest = Math.max(log.revision(), status().getSourceRevision());
         long revision = Math.max(
                 highest + FORCED_REVISION_MARGIN,
@@ -439,7 +463,14 @@ public final class Standby implements AutoCloseable {
             while (log.status().getState() == State.PROMOTED) {
                 Promotion request = promotion.get();
                 if (current == null) {
-                    log.updateStatus(status -> status.setError(NO_FLAG));
+                    // Without a fence there is nothing to wait for.
+                    log.updateStatus(status -> {
+                        if (status.getFenced()) {
+                            status.setError(NO_FLAG);
+                        } else {
+                            status.setState(State.DETACHED).clearError();
+                        }
+                    });
                 } else {
                     current.check();
                 }

@@ -105,7 +105,7 @@ final class UserSync {
 
     /** Returns whether passwords may have changed up to the last {@link #copyRights}. The API does not tell. */
     boolean needsPasswords() {
-        return revision > log.state().getPasswordRevision();
+        return revision >= 0 && revision != log.state().getPasswordRevision();
     }
 
     /** Takes only the passwords from a snapshot, whose rights may be older than those that were copied. */

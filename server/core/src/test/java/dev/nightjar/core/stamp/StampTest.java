@@ -14,11 +14,13 @@ import org.junit.jupiter.api.Test;
 class StampTest {
     private static String stored(Author author) {
         var message = Stamp.decode(new Stamp(1, author).encode()).author().toMessage();
+        assertThat(Author.fromMessage(message)).isEqualTo(author);
         return message.getKind() + " " + message.getName();
     }
 
     @Test
     void every_kind_of_author_is_stored() {
+        assertThat(stored(Author.ETCD)).isEqualTo("STANDBY etcd");
         assertThat(stored(Author.user("alice"))).isEqualTo("USER alice");
         assertThat(stored(Author.certificate("api"))).isEqualTo("CERTIFICATE api");
         assertThat(stored(Author.lease(0x2a))).isEqualTo("LEASE 000000000000002a");

@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * Sends requests to the standby's leader, which alone contacts the source. Thread-safe. Futures fail with a {@link
  * StandbyException}.
  *
- * <p>A request is one byte. A response is 0 and a message, or the {@link Kind} of a failure plus one, and its text.
+ * <p>A request is one byte. A response is one byte for the outcome, and a message or the text of an error.
  */
 public final class StandbyRouter implements ReadBarrier.Source {
 
@@ -42,6 +42,10 @@ public final class StandbyRouter implements ReadBarrier.Source {
     private static final byte STATUS = 2;
     private static final byte PROMOTE = 3;
     private static final byte FORCE = 4;
+
+    private static final byte OK = 0;
+    private static final byte TRANSIENT = 1;
+    private static final byte REFUSED = 2;
 
     private static final Duration STATUS_TIMEOUT = Duration.ofSeconds(2);
     private static final Duration PROMOTION_TIMEOUT = Duration.ofHours(1);
@@ -152,10 +156,10 @@ public final class StandbyRouter implements ReadBarrier.Source {
             if (failure != null) {
                 throw new StandbyException(Kind.TRANSIENT, "the standby's leader has not responded");
             }
-            int kind = response.get();
-            if (kind != 0) {
+            int outcome = response.get();
+            if (outcome != OK) {
                 throw new StandbyException(
-                        Kind.values()[kind - 1],
+                        outcome == TRANSIENT ? Kind.TRANSIENT : Kind.REFUSED,
                         StandardCharsets.UTF_8.decode(response).toString());
             }
             return response;
@@ -182,7 +186,7 @@ public final class StandbyRouter implements ReadBarrier.Source {
                     ? message.toByteArray()
                     : String.valueOf(error.getMessage()).getBytes(StandardCharsets.UTF_8);
             return ByteBuffer.allocate(1 + body.length)
-                    .put((byte) (error == null ? 0 : error.kind().ordinal() + 1))
+                    .put(error == null ? OK : error.kind() == Kind.TRANSIENT ? TRANSIENT : REFUSED)
                     .put(body)
                     .flip();
         });
