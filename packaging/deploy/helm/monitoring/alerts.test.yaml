@@ -505,6 +505,10 @@ tests:
         values: 0+60x400
       - series: nightjar_standby_source_up{job="nightjar-other", instance="m1"}
         values: 1x400
+      - series: nightjar_standby_verified_timestamp_seconds{job="nightjar-new", instance="m1"}
+        values: 0x400
+      - series: nightjar_standby_source_up{job="nightjar-new", instance="m1"}
+        values: 1x400
     alert_rule_test:
       - { alertname: NightjarStandbyUnverified, eval_time: 6h, exp_alerts: [] }
       - alertname: NightjarStandbyUnverified

@@ -219,7 +219,7 @@ groups:
       # The interval is 300 times the duration of a hash, which makes hours for a large store.
       - alert: NightjarStandbyUnverified
         expr: |-
-          time() - max by (job) (nightjar_standby_verified_timestamp_seconds{job=~".*nightjar.*"}) > 6 * 3600
+          time() - max by (job) (nightjar_standby_verified_timestamp_seconds{job=~".*nightjar.*"} > 0) > 6 * 3600
           and max by (job) (nightjar_standby_source_up{job=~".*nightjar.*"}) == 1
         for: 15m
         labels:
