@@ -88,7 +88,8 @@ public final class StandbyText {
                 "",
                 "The revision is raised and all history is compacted, so clients get an error and list again.",
                 "Leases start their full TTL at once, so make sure that no client still uses the source.",
-                "The source is fenced with a CORRUPT alarm if it is or becomes reachable while --standby-of is set."));
+                "While --standby-of is set, the source is fenced with a CORRUPT alarm if it is or becomes reachable,",
+                "unless it has another cluster ID."));
         return lines;
     }
 

@@ -42,6 +42,7 @@ public final class StandbyCommand extends CommandGroup {
         try (Connection connection = context().connect()) {
             DescribeStandbyResponse response = describe(connection);
             printer.standby(response);
+            context().output().flush(); // precedes the error
             if (response.getStandby().getState() == StandbyStatus.State.HALTED) {
                 throw new CtlException(ExitCode.ERROR, "the standby has halted");
             }
