@@ -123,10 +123,7 @@ class ConsoleShell extends View {
     if (this.error) {
       return banner('Disconnected. What you see may be outdated. Reconnecting…');
     }
-    if (this.#hasLeader || this.querySelector('standby-line')?.isSourceLost) {
-      return '';
-    }
-    return banner('This member has no leader. What you see may be outdated, and changes fail.');
+    return this.#hasLeader ? '' : banner('This member has no leader. What you see may be outdated, and changes fail.');
   }
 
   #header() {

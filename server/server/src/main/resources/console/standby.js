@@ -29,11 +29,6 @@ class StandbyLine extends View {
     }, AbortSignal.any([this.signal, unneeded.signal]));
   }
 
-  /** True while the line explains why calls that require a leader fail. */
-  get isSourceLost() {
-    return !this.error && Boolean(this.#status?.error) && isReadOnly(this.#status);
-  }
-
   render() {
     return this.error ? '' : statusLine(this.#status);
   }
@@ -45,7 +40,7 @@ function statusLine(status) {
     return '';
   }
   const isBroken = status.state === 'HALTED' || status.conflict;
-  const tone = isBroken ? 'danger' : status.error || status.waiting_for ? 'warning' : 'accent';
+  const tone = isBroken ? 'danger' : status.error || (status.fenced && status.waiting_for) ? 'warning' : 'accent';
   const detail = (label, text) =>
     text ? html` ${label}: <bdi class="untrusted">${abbreviate(fromText(text), MAX_DETAIL_LENGTH)}</bdi>` : '';
   return html`
@@ -55,17 +50,13 @@ function statusLine(status) {
     </p>`;
 }
 
-function isReadOnly({ state }) {
-  return state !== 'PROMOTED' && state !== 'DETACHED';
-}
-
 function summary(status) {
   const source = untrusted(status.source ?? '');
-  if (isReadOnly(status)) {
+  if (status.state !== 'PROMOTED' && status.state !== 'DETACHED') {
     return html`Read-only standby of ${source}. ${progress(status)}`;
   }
   const { waiting_for: addresses, held_leases: leases = 0 } = status;
-  const waiting = addresses
+  const waiting = status.fenced && addresses
     ? html` Waiting for ${untrusted(addresses.join(', '))} to stop, with ${plural(leases, 'lease')} held.`
     : '';
   return html`Took over from ${source} after revision ${formatCount(status.promoted_revision)}.${waiting}`;
