@@ -172,10 +172,8 @@ final class ServerStartup {
         BackupCoordinator backup = newBackup(node);
         Standby standby = newStandby(node);
         StandbyRouter standbyRouter = routeStandby(node, standby);
-        var maxConnections = ResourceBudget.Connections.ofFreeDescriptors();
         ResourcePool peerPool = config.budget().newPeerPool();
-        node.pool.setLimit(Resource.DESCRIPTORS, maxConnections.clients());
-        peerPool.setLimit(Resource.DESCRIPTORS, maxConnections.peers());
+        limitDescriptors(node.pool, peerPool);
         PeerListener peers = servePeers(node, peerLoop, connections, peerPool);
 
         // Serve metrics and health checks while waiting for a quorum.
@@ -227,6 +225,12 @@ final class ServerStartup {
             once(node, () -> !node.registries.standby().isBootstrapping(), backup::start);
         }
         return server;
+    }
+
+    private static void limitDescriptors(ResourcePool clientPool, ResourcePool peerPool) {
+        var maxConnections = ResourceBudget.Connections.ofFreeDescriptors();
+        clientPool.setLimit(Resource.DESCRIPTORS, maxConnections.clients());
+        peerPool.setLimit(Resource.DESCRIPTORS, maxConnections.peers());
     }
 
     /** Runs an action now if a condition of the replicated state holds, and otherwise on the ticker once it does. */
