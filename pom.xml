@@ -94,7 +94,7 @@
     <errorprone.args>-XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:ArrayRecordComponent:OFF -Xep:MissingSummary:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -XepOpt:NullAway:CustomInitializerAnnotations=org.openjdk.jmh.annotations.Setup -XepOpt:NullAway:ExcludedFieldAnnotations=org.openjdk.jmh.annotations.Param</errorprone.args>
 
     <!-- Maven runs the tests of the gate: those without the tag of a suite. Keep the list equal to build-support/suites. -->
-    <nightjar.suites>overload,memory,fuzz,faults,backup,operations,java-client,ecosystem,packaging,on-etcd,containers</nightjar.suites>
+    <nightjar.suites>overload,memory,fuzz,faults,backup,standby,operations,java-client,ecosystem,packaging,on-etcd,containers</nightjar.suites>
     <nightjar.excludedTags>${nightjar.suites}</nightjar.excludedTags>
     <nightjar.reports>surefire-reports</nightjar.reports>
 
