@@ -135,6 +135,12 @@ final class Replication implements AutoCloseable {
         return Objects.requireNonNull(first);
     }
 
+    /** Returns why a call has failed. A failure on another thread ends all calls, whose own errors then say nothing. */
+    StandbyException causeOf(RuntimeException error) {
+        StandbyException own = StandbyException.of(error);
+        return own.kind() == StandbyException.Kind.DIVERGED ? own : Objects.requireNonNullElse(failure.get(), own);
+    }
+
     private void heartbeat() {
         boolean wasVerified = verified;
         long revision = member.revisionFrom(log.revision());

@@ -336,7 +336,7 @@ public final class Standby implements AutoCloseable {
                         .log("promoted the standby; stop the source next");
                 complete(pause);
             } catch (RpcException | StandbyException e) {
-                undo(log, current, StandbyException.of(e));
+                undo(log, current, current.causeOf(e));
             }
         }
     }
