@@ -12,7 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 
-/** A real proxy with its default settings, in front of one endpoint. Not thread-safe. */
+/** A real proxy in front of a server. Not thread-safe. */
 public final class ProxyProcess implements AutoCloseable {
     private final String endpoint;
     private final Process process;
@@ -66,6 +66,13 @@ public final class ProxyProcess implements AutoCloseable {
         String nginx = ToolCache.condaPrograms("nginx").resolve("nginx").toString();
         return new ProxyProcess(
                 endpoint, directory, nginx, "-e", "stderr", "-p", directory.toString(), "-c", file.toString());
+    }
+
+    /** Starts the HAProxy on the {@code PATH}, with a configuration that listens on the endpoint. */
+    public static ProxyProcess haproxy(String endpoint, String configuration, Path directory) throws IOException {
+        Path file = Files.writeString(Files.createDirectories(directory).resolve("haproxy.cfg"), configuration);
+        // By default, it sizes its tables for the limit on open files, which is a billion in some containers.
+        return new ProxyProcess(endpoint, directory, "haproxy", "-db", "-n", "1000", "-f", file.toString());
     }
 
     private boolean isListening() {

@@ -101,6 +101,8 @@ public final class ToolCache {
                             "--override-channels",
                             "--channel=conda-forge",
                             "--prefix=" + target.resolve("env"),
+                            // The directory is renamed afterwards, and PostgreSQL has its paths compiled in.
+                            "--relocate-prefix=" + target.resolveSibling(entryName(client, List.of(packages)) + "/env"),
                             "--file=" + packages));
                     command.addAll(List.of(options));
                     var _ = Commands.run(target, Duration.ofMinutes(10), command);
@@ -117,7 +119,7 @@ public final class ToolCache {
                 StandardOpenOption.CREATE,
                 StandardOpenOption.WRITE)) {
             var _ = lock.lock(); // excludes other test JVMs; released with the channel
-            Path cached = tools.resolve(name + "-" + digest(inputs));
+            Path cached = tools.resolve(entryName(name, inputs));
             if (!Files.isDirectory(cached)) {
                 Path staging = tools.resolve(name + ".staging"); // a failed build leaves it behind
                 var _ = Commands.run(tools, Duration.ofMinutes(1), List.of("rm", "-rf", staging.toString()));
@@ -139,13 +141,15 @@ public final class ToolCache {
                 : Path.of(configured).toAbsolutePath();
     }
 
-    private static String digest(List<Path> inputs) throws IOException {
+    private static String entryName(String name, List<Path> inputs) {
         try {
             MessageDigest sha = MessageDigest.getInstance("SHA-256");
             for (Path input : inputs) {
                 sha.update(Files.readAllBytes(input));
             }
-            return HexFormat.of().formatHex(sha.digest(), 0, 8);
+            return name + "-" + HexFormat.of().formatHex(sha.digest(), 0, 8);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         } catch (NoSuchAlgorithmException e) {
             throw new AssertionError(e);
         }

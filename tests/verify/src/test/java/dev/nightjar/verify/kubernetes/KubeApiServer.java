@@ -22,7 +22,7 @@ import java.util.List;
  * <p>The binary is installed from conda-forge with micromamba, in the version that {@code tests/verify/clients/kubernetes}
  * pins, unless the system property {@value #BINARY_PROPERTY} points to one.
  */
-final class KubeApiServer implements AutoCloseable {
+public final class KubeApiServer implements AutoCloseable {
     /** System property: path of a kube-apiserver to use instead of installing one. */
     private static final String BINARY_PROPERTY = "nightjar.verify.kube-apiserver";
 
@@ -65,7 +65,7 @@ final class KubeApiServer implements AutoCloseable {
      * Starts the process and waits until it is ready. It logs to {@code kube-apiserver.log} in the directory of the
      * certificates.
      */
-    static KubeApiServer start(String storageEndpoint, CertificateFiles certificates, String... extraFlags) {
+    public static KubeApiServer start(String storageEndpoint, CertificateFiles certificates, String... extraFlags) {
         KubeApiServer server;
         try {
             server = new KubeApiServer(storageEndpoint, certificates, extraFlags);
@@ -92,7 +92,7 @@ final class KubeApiServer implements AutoCloseable {
     }
 
     /** Waits until {@code /readyz}, which includes checks of the storage, succeeds. */
-    void awaitReady() {
+    public void awaitReady() {
         try {
             Await.until(
                     "kube-apiserver is ready",
@@ -105,7 +105,7 @@ final class KubeApiServer implements AutoCloseable {
     }
 
     /** Returns a client that may do everything. */
-    KubeClient client() {
+    public KubeClient client() {
         return client;
     }
 

@@ -27,13 +27,13 @@ import java.util.stream.Stream;
 import javax.net.ssl.SSLException;
 
 /** A client of the Kubernetes HTTP API on a loopback port. Request bodies are YAML or JSON. Thread-safe. */
-final class KubeClient implements AutoCloseable {
+public final class KubeClient implements AutoCloseable {
     /** Generous, because it only has to detect hangs. */
     static final Duration TIMEOUT = Duration.ofMinutes(2);
 
     /** A watch event: its type, and the name and resource version of its object. */
-    record Event(String type, String name, long version) {
-        Event(String type, KubeObject object) {
+    public record Event(String type, String name, long version) {
+        public Event(String type, KubeObject object) {
             this(type, object.name(), object.version());
         }
     }
@@ -58,11 +58,11 @@ final class KubeClient implements AutoCloseable {
                 .build();
     }
 
-    KubeObject get(String path) {
+    public KubeObject get(String path) {
         return expect(200, send("GET", path, ""));
     }
 
-    KubeObject create(String collection, String body) {
+    public KubeObject create(String collection, String body) {
         return expect(201, send("POST", collection, body));
     }
 
@@ -82,7 +82,7 @@ final class KubeClient implements AutoCloseable {
     }
 
     /** Sends a request and returns the response, whatever its status. */
-    HttpResponse<String> send(String method, String path, String body) {
+    public HttpResponse<String> send(String method, String path, String body) {
         return send(method, path, body, HttpResponse.BodyHandlers.ofString());
     }
 
@@ -93,7 +93,7 @@ final class KubeClient implements AutoCloseable {
      * @param collection path of the watched objects, without a query
      * @param version the resource version after which events are delivered
      */
-    Stream<Event> watch(String collection, long version, Duration timeout) {
+    public Stream<Event> watch(String collection, long version, Duration timeout) {
         String path = "%s?watch=true&allowWatchBookmarks=true&resourceVersion=%d&timeoutSeconds=%d"
                 .formatted(collection, version, timeout.toSeconds());
         HttpResponse<Stream<String>> response = send("GET", path, "", HttpResponse.BodyHandlers.ofLines());

@@ -10,7 +10,7 @@ import com.google.gson.JsonParser;
 import java.util.List;
 
 /** A Kubernetes API object or list, with accessors for the common fields. */
-record KubeObject(JsonObject json) {
+public record KubeObject(JsonObject json) {
     static KubeObject parse(String text) {
         return new KubeObject(JsonParser.parseString(text).getAsJsonObject());
     }
@@ -32,12 +32,12 @@ record KubeObject(JsonObject json) {
     }
 
     /** Returns the resource version, which is a revision of the store. */
-    long version() {
+    public long version() {
         return Long.parseLong(text("metadata", "resourceVersion"));
     }
 
     /** Returns the items of a list. */
-    List<KubeObject> items() {
+    public List<KubeObject> items() {
         return json.getAsJsonArray("items").asList().stream()
                 .map(item -> new KubeObject(item.getAsJsonObject()))
                 .toList();

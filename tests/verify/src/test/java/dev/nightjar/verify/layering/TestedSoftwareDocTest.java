@@ -23,6 +23,7 @@ class TestedSoftwareDocTest {
         kube-apiserver | tests/verify/clients/kubernetes/conda-packages.txt | kubernetes-server=
         Helm           | tests/verify/clients/helm/conda-packages.txt       | kubernetes-helm=
         Patroni        | tests/verify/clients/patroni/requirements.txt      | patroni==
+        PostgreSQL     | tests/verify/clients/postgresql/conda-packages.txt | postgresql=
         Apache Seata   | pom.xml                                            | <seata.version>
         etcdctl        | tests/verify/clients/peers/go.mod                  | etcdctl/v3 v
         etcdutl        | tests/verify/clients/peers/go.mod                  | etcdutl/v3 v
