@@ -89,8 +89,8 @@ final class Runner {
 
     private boolean run(Step step) throws IOException, InterruptedException {
         Target target = step.target();
-        try (Trial trial =
-                new Trial(target, scale, step.round() == 0, row -> print(results.add(target.label(), row)))) {
+        try (Trial trial = new Trial(
+                target, targets.getLast(), scale, step.round() == 0, row -> print(results.add(target.label(), row)))) {
             step.scenario().run(trial);
             return true;
         } catch (TimeLimitException e) {

@@ -17,6 +17,8 @@ import dev.nightjar.bench.recovery.FailoverScenario;
 import dev.nightjar.bench.recovery.RestartScenario;
 import dev.nightjar.bench.recovery.StartUpScenario;
 import dev.nightjar.bench.scenario.Scenario;
+import dev.nightjar.bench.standby.PromotionScenario;
+import dev.nightjar.bench.standby.StandbyScenario;
 import dev.nightjar.bench.topology.DegradedScenario;
 import dev.nightjar.bench.topology.DistanceScenario;
 import dev.nightjar.bench.topology.ReplicaScenario;
@@ -51,6 +53,8 @@ final class Scenarios {
                 new ReplicaScenario(),
                 new BackupScenario(),
                 new BackupWeekScenario(),
+                new StandbyScenario(),
+                new PromotionScenario(),
                 new ClientSpeedScenario(),
                 new ClientRecoveryScenario()));
         return all;

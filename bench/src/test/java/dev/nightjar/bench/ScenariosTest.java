@@ -35,6 +35,8 @@ import dev.nightjar.bench.result.Row;
 import dev.nightjar.bench.scenario.Scale;
 import dev.nightjar.bench.scenario.Scenario;
 import dev.nightjar.bench.scenario.Trial;
+import dev.nightjar.bench.standby.PromotionScenario;
+import dev.nightjar.bench.standby.StandbyScenario;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -169,6 +171,25 @@ class ScenariosTest {
                         "Encrypted backup, loss of throughput",
                         "Restore of 1 MB and 1,000 changes",
                         "Verify of 1,100 deltas");
+        assertNothingIsLeft();
+    }
+
+    @Test
+    void standby_scenarios_report_the_cost_the_lag_and_the_pause() throws IOException, InterruptedException {
+        StringWriter output = new StringWriter();
+
+        int failures = runner(output).run(List.of(new StandbyScenario(), new PromotionScenario()));
+
+        assertThat(failures).as(output.toString()).isZero();
+        assertThat(Results.read(directory).rows())
+                .extracting(Row::title)
+                .contains(
+                        "Source alone",
+                        "Source with a watcher",
+                        "Source with a standby",
+                        "Lag of a standby",
+                        "Bootstrap of 1 MB",
+                        "Promotion of 1 MB, pause of writes");
         assertNothingIsLeft();
     }
 

@@ -16,6 +16,7 @@ import java.util.List;
 /** One run of one scenario on one target. Closing it closes the clusters that are still open. Thread-safe. */
 public final class Trial implements AutoCloseable {
     private final Target target;
+    private final Target source;
     private final Scale scale;
     private final boolean warmUp;
     private final Sink sink;
@@ -27,8 +28,10 @@ public final class Trial implements AutoCloseable {
         void accept(Row.Builder row) throws IOException;
     }
 
-    public Trial(Target target, Scale scale, boolean warmUp, Sink sink) {
+    /** @param source the server that a standby follows */
+    public Trial(Target target, Target source, Scale scale, boolean warmUp, Sink sink) {
         this.target = target;
+        this.source = source;
         this.scale = scale;
         this.warmUp = warmUp;
         this.sink = sink;
@@ -62,6 +65,13 @@ public final class Trial implements AutoCloseable {
 
     public synchronized Cluster open(ClusterSpec spec) throws IOException, InterruptedException {
         Cluster cluster = target.open(spec);
+        clusters.add(cluster);
+        return cluster;
+    }
+
+    /** Starts one member for a standby to follow: of etcd, or of Nightjar in a run without etcd. */
+    public synchronized Cluster openSource() throws IOException, InterruptedException {
+        Cluster cluster = source.open(ClusterSpec.of(1));
         clusters.add(cluster);
         return cluster;
     }

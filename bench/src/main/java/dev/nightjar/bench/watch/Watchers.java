@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import org.HdrHistogram.Histogram;
 import org.HdrHistogram.Recorder;
 import org.jspecify.annotations.Nullable;
@@ -53,6 +54,7 @@ public final class Watchers implements AutoCloseable {
     private final AtomicLong created = new AtomicLong();
     private final AtomicLong events = new AtomicLong();
     private final AtomicReference<@Nullable RuntimeException> failure = new AtomicReference<>();
+    private volatile Consumer<Event> listener = _ -> {};
     private volatile boolean paused;
 
     /** Opens connections to an endpoint, without any watchers yet. */
@@ -63,6 +65,11 @@ public final class Watchers implements AutoCloseable {
         for (int i = 0; i < connectionCount; i++) {
             connections.add(cluster.connect(endpoint, channel -> channel.eventLoopGroup(EVENT_LOOPS)));
         }
+    }
+
+    /** Sets a listener for all later events. It runs on an event loop, before {@link #awaitEvents} counts the event. */
+    public void onEvent(Consumer<Event> listener) {
+        this.listener = listener;
     }
 
     /** Creates watchers that start with the next write, on one new stream per connection, and waits for them. */
@@ -227,6 +234,7 @@ public final class Watchers implements AutoCloseable {
             checker.received((int) watcher, response.getEventsList());
             for (Event event : response.getEventsList()) {
                 latency.recordValue(now - WriteTracker.sentNanos(event.getKv()));
+                listener.accept(event);
             }
             events.addAndGet(response.getEventsCount());
         }

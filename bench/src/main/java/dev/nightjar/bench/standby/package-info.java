@@ -1,0 +1,7 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+/** Scenarios for a standby of etcd: following, bootstrap and promotion. */
+@org.jspecify.annotations.NullMarked
+package dev.nightjar.bench.standby;
