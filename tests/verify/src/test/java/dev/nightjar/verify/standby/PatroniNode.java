@@ -31,28 +31,6 @@ final class PatroniNode implements AutoCloseable {
             "--inh-caps=+dac_override",
             "--ambient-caps=+dac_override");
 
-    private static final String CONFIGURATION = """
-        scope: db
-        name: %1$s
-        etcd3: {hosts: ["%2$s"], use_proxies: true, username: patroni, password: patroni}
-        restapi: {listen: "%3$s", connect_address: "%3$s"}
-        bootstrap:
-          dcs: {ttl: %4$d, loop_wait: 1, retry_timeout: 9}
-          initdb: [no-sync, {locale: C}]
-        postgresql:
-          listen: 127.0.0.1:%5$d
-          connect_address: 127.0.0.1:%5$d
-          bin_dir: %6$s
-          data_dir: %7$s/data
-          pgpass: %7$s/pgpass
-          authentication:
-            superuser: {username: postgres}
-            replication: {username: replicator, password: replicator}
-          basebackup: [no-sync, {checkpoint: fast}]
-          parameters: {unix_socket_directories: "", shared_buffers: 16MB, fsync: "off"}
-          pg_hba: [host all all 127.0.0.1/32 trust, host replication all 127.0.0.1/32 trust]
-        """;
-
     private final String restEndpoint = "127.0.0.1:" + Ports.free();
     private final int port = Ports.free();
     private final Path programs = ToolCache.condaPrograms("postgresql");
@@ -63,9 +41,28 @@ final class PatroniNode implements AutoCloseable {
     /** Starts a node with its files in {@code parent/name}, without waiting. */
     PatroniNode(String name, String etcdEndpoint, Path parent) throws IOException {
         directory = Files.createDirectories(parent.resolve(name));
-        Path file = Files.writeString(
-                directory.resolve("patroni.yaml"),
-                CONFIGURATION.formatted(name, etcdEndpoint, restEndpoint, TTL_SECONDS, port, programs, directory));
+        String configuration = """
+            scope: db
+            name: %1$s
+            etcd3: {hosts: ["%2$s"], use_proxies: true, username: patroni, password: patroni}
+            restapi: {listen: "%3$s", connect_address: "%3$s"}
+            bootstrap:
+              dcs: {ttl: %4$d, loop_wait: 1, retry_timeout: 9}
+              initdb: [no-sync, {locale: C}]
+            postgresql:
+              listen: 127.0.0.1:%5$d
+              connect_address: 127.0.0.1:%5$d
+              bin_dir: %6$s
+              data_dir: %7$s/data
+              pgpass: %7$s/pgpass
+              authentication:
+                superuser: {username: postgres}
+                replication: {username: replicator, password: replicator}
+              basebackup: [no-sync, {checkpoint: fast}]
+              parameters: {unix_socket_directories: "", shared_buffers: 16MB, fsync: "off"}
+              pg_hba: [host all all 127.0.0.1/32 trust, host replication all 127.0.0.1/32 trust]
+            """.formatted(name, etcdEndpoint, restEndpoint, TTL_SECONDS, port, programs, directory);
+        Path file = Files.writeString(directory.resolve("patroni.yaml"), configuration);
         List<String> command = new ArrayList<>(System.getProperty("user.name").equals("root") ? AS_NOBODY : List.of());
         command.addAll(List.of("python3", "-B", "-m", "patroni", file.toString()));
         ProcessBuilder builder =
