@@ -24,6 +24,7 @@ import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
 import io.grpc.StatusRuntimeException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -48,6 +49,9 @@ class StandbyRoundsTest {
     private static final int ROUNDS = Integer.getInteger("nightjar.rounds", Fault.values().length);
     private static final int MEMBERS = 3;
     private static final int REVISIONS_PER_PHASE = 40;
+
+    /** All peer traffic passes through this JVM, whose stalls on a busy machine would cause endless elections. */
+    private static final String ELECTION_TIMEOUT = "--election-timeout=3000";
 
     private enum Fault {
         KILL_SOURCE_LEADER,
@@ -78,13 +82,15 @@ class StandbyRoundsTest {
 
     @BeforeEach
     void start() {
-        source = fixture.own(Cluster.startWithPeerLinks(ServerKind.ETCD, fixture.path("source"), MEMBERS));
+        Path directory = fixture.path("source");
+        source = fixture.own(Cluster.startWithPeerLinks(ServerKind.ETCD, directory, MEMBERS, ELECTION_TIMEOUT));
         assumeTrue(source.links().isPresent(), "needs Linux");
         standby = fixture.own(Cluster.startWithPeerLinks(
                 ServerKind.NIGHTJAR,
                 fixture.path("standby"),
                 MEMBERS,
                 fixture.relayedStandbyOf(source),
+                ELECTION_TIMEOUT,
                 "--snapshot-count=100",
                 "--snapshot-catchup-entries=10"));
         apis(standby).forEach(Standbys::awaitFollowing);
