@@ -51,6 +51,7 @@ final class AuditPolicyTest {
             "Lock/Unlock",
             "Admin/ListWatchers",
             "Admin/DescribeCluster",
+            "Admin/DescribeStandby",
             "Admin/DescribeUsage",
             "Admin/DescribeVersion",
             "Subscription/Subscribe",
