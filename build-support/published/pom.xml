@@ -95,6 +95,10 @@
                     <shadedPattern>${nightjar.relocated}.backup.</shadedPattern>
                   </relocation>
                   <relocation>
+                    <pattern>dev.nightjar.standby.</pattern>
+                    <shadedPattern>${nightjar.relocated}.standby.</shadedPattern>
+                  </relocation>
+                  <relocation>
                     <pattern>dev.nightjar.server.</pattern>
                     <shadedPattern>${nightjar.relocated}.server.</shadedPattern>
                   </relocation>

@@ -196,7 +196,7 @@ class JarContentsTest {
                 .toList();
         assertThat(CLASSES.keySet())
                 .filteredOn(name -> name.matches(
-                        prefix + "(?!api|rpc|common|wire|consensus|core|backup|server|embedded|log|testkit).*"))
+                        prefix + "(?!api|rpc|common|wire|consensus|core|backup|standby|server|embedded|log|testkit).*"))
                 .isNotEmpty()
                 .filteredOn(name -> named.stream().noneMatch(name::startsWith))
                 .isEmpty();
