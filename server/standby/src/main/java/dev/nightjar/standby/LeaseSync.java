@@ -49,7 +49,7 @@ final class LeaseSync {
     /**
      * Lists the source's leases, and adds and removes the standby's accordingly.
      *
-     * @param allTtls whether to read the known TTLs again, because an ID may have been granted anew
+     * @param allTtls whether to read the known TTLs again, because an ID may have been reused
      * @return whether the TTL of every listed lease is known
      */
     synchronized boolean copyAll(boolean allTtls) {
