@@ -13,6 +13,7 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -224,10 +225,14 @@ class ReadBarrierTest {
         try (TestCluster cluster = TestCluster.withoutElectionTimeout(directory, 3)) {
             MemberId leader = cluster.awaitLeader();
             List<MemberId> followers = followers(cluster, leader);
+            cluster.network.detectLossAfter(TIMEOUT); // a request that is known to be lost fails its barrier
             cluster.network.isolate(leader);
-            List<CompletableFuture<Long>> barriers = followers.stream()
-                    .map(member -> cluster.consensus(member).readBarrier(TIMEOUT))
-                    .toList();
+            List<CompletableFuture<Long>> barriers = new ArrayList<>();
+            for (MemberId member : followers) {
+                long requests = cluster.network.barrierRequests(member);
+                barriers.add(cluster.consensus(member).readBarrier(TIMEOUT));
+                cluster.changes.awaitThat(() -> cluster.network.barrierRequests(member) > requests);
+            }
 
             cluster.network.reportExit(leader, followers);
 
