@@ -5,11 +5,13 @@
 package dev.nightjar.verify.standby;
 
 import static dev.nightjar.verify.standby.StandbyFixture.restart;
+import static dev.nightjar.verify.standby.StandbyFixture.standbyOf;
 import static dev.nightjar.verify.standby.Standbys.TIMEOUT;
 import static dev.nightjar.verify.standby.Standbys.alarms;
 import static dev.nightjar.verify.standby.Standbys.assertFails;
 import static dev.nightjar.verify.standby.Standbys.assertReadOnly;
 import static dev.nightjar.verify.standby.Standbys.awaitEqualHashes;
+import static dev.nightjar.verify.standby.Standbys.awaitFollowing;
 import static dev.nightjar.verify.standby.Standbys.awaitState;
 import static dev.nightjar.verify.standby.Standbys.awaitStatus;
 import static dev.nightjar.verify.standby.Standbys.eventually;
@@ -29,10 +31,13 @@ import dev.nightjar.verify.driver.Cluster;
 import dev.nightjar.verify.driver.Commands;
 import dev.nightjar.verify.driver.EtcdBinaries;
 import dev.nightjar.verify.driver.FreshServer;
+import dev.nightjar.verify.driver.ServerKind;
+import dev.nightjar.verify.driver.ServerUnderTest;
 import io.grpc.Status;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -96,6 +101,23 @@ class DivergedSourceTest {
         if (divergence == Divergence.RESTORED) {
             assertOnlyForceEndsTheHalt(cluster);
         }
+    }
+
+    @Test
+    void other_cluster_at_one_address_does_not_halt_the_standby_while_the_source_has_no_quorum() {
+        Cluster source = fixture.own(Cluster.start(ServerKind.ETCD, fixture.path("members"), 2));
+        ServerUnderTest other = fixture.startSource().server(0);
+        other.kill();
+        ApiClient standby = fixture.startStandby(
+                        1, standbyOf(List.of(source.server(0).endpoint(), other.endpoint())))
+                .api(0);
+        other.start();
+
+        source.server(1).kill();
+        awaitStatus(standby, status -> status.getError().contains("belongs to cluster"));
+        restart(source);
+
+        awaitFollowing(standby);
     }
 
     private static void assertOnlyForceEndsTheHalt(Cluster standby) {

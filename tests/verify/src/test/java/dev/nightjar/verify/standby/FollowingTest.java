@@ -4,6 +4,7 @@
  */
 package dev.nightjar.verify.standby;
 
+import static dev.nightjar.verify.standby.StandbyFixture.apis;
 import static dev.nightjar.verify.standby.StandbyFixture.restart;
 import static dev.nightjar.verify.standby.StandbyFixture.standbyOf;
 import static dev.nightjar.verify.standby.Standbys.TIMEOUT;
@@ -35,6 +36,7 @@ import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.api.v1.StandbyStatus.State;
 import dev.nightjar.verify.driver.Accounts;
 import dev.nightjar.verify.driver.ApiClient;
+import dev.nightjar.verify.driver.Await;
 import dev.nightjar.verify.driver.Cluster;
 import dev.nightjar.verify.driver.Commands;
 import dev.nightjar.verify.driver.Deployment;
@@ -44,17 +46,22 @@ import dev.nightjar.verify.driver.Seeds;
 import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
+import dev.nightjar.verify.driver.SmallDisk;
 import dev.nightjar.verify.driver.WatchCall;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests what a standby copies from etcd, and what it serves. */
 @Tag("standby")
@@ -259,6 +266,58 @@ class FollowingTest {
         awaitFollowing(standby);
         promote(standby);
         standby.put("a", "1");
+    }
+
+    /** The proxy stands for an etcd member that serves no linearizable read until it has finished its hash. */
+    @Test
+    void hash_may_take_longer_than_the_timeout_of_a_heartbeat() throws IOException {
+        ApiClient etcd = fixture.startSource().api(0);
+        AtomicInteger hashes = new AtomicInteger();
+        AtomicInteger reads = new AtomicInteger();
+        SourceProxy proxy = fixture.own(new SourceProxy(etcd, (method, _) -> {
+            if (method.endsWith("/HashKV")) {
+                hashes.incrementAndGet();
+            } else if (method.endsWith("/Range") && hashes.get() > 0) {
+                reads.incrementAndGet();
+            } else {
+                return;
+            }
+            Await.until("reads that replace failed ones", TIMEOUT, () -> reads.get() > 3);
+        }));
+
+        ApiClient standby =
+                fixture.startStandby(1, standbyOf(List.of(proxy.endpoint()))).api(0);
+
+        awaitStatus(standby, status -> status.getVerifiedRevision() > 0);
+        assertThat(hashes).hasValue(1);
+    }
+
+    /** The disk is that of the only member, or of a follower. A leader among several would give way. */
+    @ParameterizedTest
+    @ValueSource(ints = {1, 3})
+    @EnabledIf("dev.nightjar.verify.driver.SmallDisk#isSupported")
+    void snapshot_is_loaded_once_a_full_disk_has_space_again(int members) {
+        Cluster source = fixture.startSource();
+        ApiClient etcd = source.api(0);
+        Cluster standby = fixture.own(Cluster.startWithFaultInjection(
+                ServerKind.NIGHTJAR, fixture.path("standby"), members, fixture.relayedStandbyOf(source)));
+        apis(standby).forEach(Standbys::awaitFollowing);
+        ByteString value = ByteString.copyFrom(new byte[1 << 20]);
+        ApiClient leader = standby.api(standby.leader());
+        SmallDisk disk = standby.disk((standby.leader() + 1) % members).orElseThrow();
+
+        fixture.disconnect();
+        etcd.compact(etcd.putConcurrently(30, i -> ApiClient.putRequest("large" + i, value)));
+        disk.fill();
+        fixture.reconnect();
+        if (members == 1) {
+            awaitStatus(leader, status -> status.getError().matches("(?i).*(space|disk).*"));
+        } else {
+            awaitEqualHashes(etcd, leader);
+        }
+        disk.repair();
+
+        apis(standby).forEach(api -> awaitEqualHashes(etcd, api));
     }
 
     private static void awaitBackup(Cluster standby, long revision) {

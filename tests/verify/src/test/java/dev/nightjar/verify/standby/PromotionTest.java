@@ -41,8 +41,10 @@ import dev.nightjar.verify.driver.ServerHttp;
 import dev.nightjar.verify.driver.WatchCall;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -179,6 +181,27 @@ class PromotionTest {
         etcd.put("a", "source");
         awaitEqualHashes(etcd, standby);
         awaitFollowing(standby);
+    }
+
+    /** The fence fails the health checks of a load balancer, which then closes its connections. */
+    @Test
+    void failed_promotion_lifts_its_fence_through_the_members_behind_a_load_balancer() throws IOException {
+        ApiClient etcd = fixture.startSource().api(0);
+        CompletableFuture<Boolean> fenced = new CompletableFuture<>();
+        SourceProxy balancer = fixture.own(new SourceProxy(etcd, (method, _) -> {
+            if (method.endsWith("/LeaseRevoke")) {
+                fenced.complete(!alarms(etcd).isEmpty());
+            }
+        }));
+        var _ = fenced.thenRun(balancer::close);
+        ApiClient standby =
+                fixture.startStandby(1, standbyOf(List.of(balancer.endpoint()))).api(0);
+
+        assertFails(Status.Code.FAILED_PRECONDITION, "", () -> promote(standby));
+
+        assertThat(fenced).isCompletedWithValue(true);
+        eventually(() -> etcd.put("a", "source"));
+        assertReadOnly(() -> standby.put("a", "standby"));
     }
 
     @Test

@@ -9,7 +9,9 @@ import static dev.nightjar.verify.standby.Standbys.assertFails;
 import static dev.nightjar.verify.standby.Standbys.assertFenced;
 import static dev.nightjar.verify.standby.Standbys.awaitEqualHashes;
 import static dev.nightjar.verify.standby.Standbys.awaitFollowing;
+import static dev.nightjar.verify.standby.Standbys.awaitStatus;
 import static dev.nightjar.verify.standby.Standbys.eventually;
+import static dev.nightjar.verify.standby.Standbys.forcePromotion;
 import static dev.nightjar.verify.standby.Standbys.get;
 import static dev.nightjar.verify.standby.Standbys.getSerializable;
 import static dev.nightjar.verify.standby.Standbys.promote;
@@ -167,6 +169,38 @@ class StandbyAuthTest {
                         .build()));
         assertFails(Status.Code.INVALID_ARGUMENT, "authentication failed", () -> Accounts.token(standby, "alice"));
         assertFails(Status.Code.UNAUTHENTICATED, "invalid auth token", () -> getSerializable(alice, "a"));
+    }
+
+    @Test
+    void rejected_password_prevents_a_forced_promotion_until_its_file_is_replaced() throws IOException {
+        Cluster source = fixture.startSource();
+        ApiClient etcd = Accounts.enable(source.api(0));
+        ApiClient standby = awaitLogin(
+                fixture.own(Cluster.start(
+                                ServerKind.NIGHTJAR,
+                                fixture.path("standby"),
+                                1,
+                                standbyOf(source),
+                                "--standby-user=root",
+                                passwordFlag()))
+                        .api(0),
+                Accounts.ROOT);
+        awaitFollowing(standby);
+
+        etcd.auth()
+                .userChangePassword(AuthUserChangePasswordRequest.newBuilder()
+                        .setName(Accounts.ROOT)
+                        .setPassword("changed")
+                        .build());
+        awaitStatus(standby, status -> status.getError().contains("authentication failed"));
+        assertFails(Status.Code.FAILED_PRECONDITION, "stop it first", () -> forcePromotion(standby));
+
+        Files.writeString(fixture.path("password"), "changed");
+        eventually(() -> standby.auth()
+                .authenticate(AuthenticateRequest.newBuilder()
+                        .setName(Accounts.ROOT)
+                        .setPassword("changed")
+                        .build()));
     }
 
     private static ApiClient awaitLogin(ApiClient api, String user) {

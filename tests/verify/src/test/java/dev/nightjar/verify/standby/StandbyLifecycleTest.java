@@ -162,4 +162,21 @@ class StandbyLifecycleTest {
         assertThat(get(standby, "a")).isEqualTo("2");
         standby.put("a", "promoted");
     }
+
+    @Test
+    void lost_source_is_forgotten_once_the_flag_is_removed() {
+        Cluster source = fixture.startSource();
+        ServerUnderTest server = fixture.own(ServerKind.NIGHTJAR.newServer(fixture.path("standby"), List.of()));
+        ApiClient standby = fixture.own(new ApiClient(server.endpoint()));
+        server.launchWith(standbyOf(source));
+        awaitFollowing(standby);
+        source.server(0).kill();
+        assertThat(forcePromotion(standby).getState()).isEqualTo(State.PROMOTED);
+
+        server.kill();
+        server.start();
+
+        awaitState(standby, State.DETACHED);
+        standby.put("a", "1");
+    }
 }
