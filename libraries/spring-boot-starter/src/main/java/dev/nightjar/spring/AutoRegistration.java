@@ -12,6 +12,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
+import org.springframework.boot.availability.AvailabilityChangeEvent;
+import org.springframework.boot.availability.ReadinessState;
 import org.springframework.boot.context.event.ApplicationReadyEvent;
 import org.springframework.cloud.client.discovery.event.InstancePreRegisteredEvent;
 import org.springframework.cloud.client.discovery.event.InstanceRegisteredEvent;
@@ -24,14 +26,17 @@ import org.springframework.context.event.EventListener;
 
 /**
  * Spring Cloud's registry. It registers the application once that is ready, and deregisters all instances before the web
- * server shuts down. Only an instance with the status {@code UP} has a key. Thread-safe.
+ * server shuts down. Only an instance with the status {@code UP} has a key, and the application only while it accepts
+ * traffic. Thread-safe.
  */
 final class AutoRegistration implements ServiceRegistry<Registration>, AutoServiceRegistration {
     private static final String UP = "UP";
     private static final String UNKNOWN = "UNKNOWN";
-    private static final List<String> STATUSES = List.of(UP, "DOWN", "OUT_OF_SERVICE");
+    private static final String OUT_OF_SERVICE = "OUT_OF_SERVICE";
+    private static final List<String> STATUSES = List.of(UP, "DOWN", OUT_OF_SERVICE);
 
-    private record Entry(String status, WatchListener.Registration handle) {}
+    /** The handle is null while the instance has no key. */
+    private record Entry(String status, WatchListener.@Nullable Registration handle) {}
 
     private final ApplicationContext context;
     private final dev.nightjar.recipes.ServiceRegistry registry;
@@ -41,6 +46,8 @@ final class AutoRegistration implements ServiceRegistry<Registration>, AutoServi
     /** Changed under the lock. */
     private final Map<String, Entry> entries = new ConcurrentHashMap<>();
 
+    private volatile boolean started;
+    private volatile boolean refusingTraffic;
     private boolean closed;
 
     AutoRegistration(
@@ -55,16 +62,26 @@ final class AutoRegistration implements ServiceRegistry<Registration>, AutoServi
         if (context.equals(event.getApplicationContext()) && local.getPort() > 0) {
             context.publishEvent(new InstancePreRegisteredEvent(this, local));
             var unused = convert(local); // an invalid one fails the start
+            started = true;
             registrar.execute(() -> {
-                registerIfUnknown();
+                updateLocal();
                 context.publishEvent(new InstanceRegisteredEvent<>(this, local.properties()));
             });
         }
     }
 
-    /** An operator may have set a status while the store was away. */
-    private synchronized void registerIfUnknown() {
-        if (!entries.containsKey(key(local))) {
+    @EventListener
+    void onReadiness(AvailabilityChangeEvent<ReadinessState> event) {
+        refusingTraffic = event.getState() == ReadinessState.REFUSING_TRAFFIC;
+        if (started) {
+            registrar.execute(this::updateLocal);
+        }
+    }
+
+    /** A status that an operator has set stays, also if that was while the store was away. */
+    private synchronized void updateLocal() {
+        Entry entry = entries.get(key(local));
+        if (entry == null || (entry.status().equals(UP) && refusingTraffic == (entry.handle() != null))) {
             register(local);
         }
     }
@@ -83,7 +100,7 @@ final class AutoRegistration implements ServiceRegistry<Registration>, AutoServi
 
     @Override
     public synchronized void deregister(Registration registration) {
-        close(entries.put(key(registration), new Entry("DOWN", () -> {})));
+        close(entries.put(key(registration), new Entry("DOWN", null)));
     }
 
     @Override
@@ -95,7 +112,9 @@ final class AutoRegistration implements ServiceRegistry<Registration>, AutoServi
         if (closed) {
             throw new IllegalStateException("the application is closed");
         }
-        var entry = new Entry(name, name.equals(UP) ? registry.register(convert(registration)) : () -> {});
+        boolean listed =
+                name.equals(UP) && !(refusingTraffic && key(registration).equals(key(local)));
+        var entry = new Entry(name, listed ? registry.register(convert(registration)) : null);
         close(entries.put(key(registration), entry));
     }
 
@@ -103,7 +122,10 @@ final class AutoRegistration implements ServiceRegistry<Registration>, AutoServi
     @SuppressWarnings({"unchecked", "TypeParameterUnusedInFormals"}) // the interface leaves the type to the caller
     public <T> T getStatus(Registration registration) {
         Entry entry = entries.get(key(registration));
-        return (T) (entry == null ? UNKNOWN : entry.status());
+        if (entry == null) {
+            return (T) UNKNOWN;
+        }
+        return (T) (entry.status().equals(UP) && entry.handle() == null ? OUT_OF_SERVICE : entry.status());
     }
 
     @Override
@@ -117,7 +139,7 @@ final class AutoRegistration implements ServiceRegistry<Registration>, AutoServi
     }
 
     private static void close(@Nullable Entry entry) {
-        if (entry != null) {
+        if (entry != null && entry.handle() != null) {
             entry.handle().close();
         }
     }

@@ -5,6 +5,7 @@
 package dev.nightjar.spring;
 
 import dev.nightjar.AuthException;
+import dev.nightjar.Bytes;
 import dev.nightjar.KeyValue;
 import dev.nightjar.NightjarException;
 import dev.nightjar.Op;
@@ -12,15 +13,18 @@ import dev.nightjar.Result;
 import dev.nightjar.Store;
 import dev.nightjar.UnavailableException;
 import dev.nightjar.client.NightjarClient;
-import java.util.HashMap;
-import java.util.Iterator;
-import java.util.LinkedHashSet;
+import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.slf4j.LoggerFactory;
 import org.springframework.boot.autoconfigure.ssl.PropertiesSslBundle;
 import org.springframework.boot.autoconfigure.ssl.SslProperties;
+import org.springframework.boot.context.config.ConfigDataLocation;
+import org.springframework.boot.context.config.ConfigDataLocationNotFoundException;
+import org.springframework.boot.context.config.ConfigDataNotFoundAction;
 import org.springframework.boot.context.event.ApplicationEnvironmentPreparedEvent;
 import org.springframework.boot.context.logging.LoggingApplicationListener;
 import org.springframework.boot.context.properties.bind.Binder;
@@ -28,11 +32,11 @@ import org.springframework.boot.ssl.NoSuchSslBundleException;
 import org.springframework.boot.ssl.SslBundle;
 import org.springframework.context.ApplicationListener;
 import org.springframework.core.Ordered;
-import org.springframework.core.env.Environment;
-import org.springframework.core.env.MutablePropertySources;
+import org.springframework.core.env.ConfigurableEnvironment;
+import org.springframework.core.env.MapPropertySource;
 
 /**
- * Reads the imported prefixes at startup, and adds their properties next to their markers.
+ * Reads the imported keys at startup, and adds their properties to the environment.
  *
  * <p>A {@code ConfigDataLoader} cannot do the reading. It sees one location at a time, so two imports could split a
  * transaction, and it runs before the files of the active profiles, which may set the endpoints. Spring Cloud also
@@ -49,43 +53,63 @@ final class ConfigImporter implements ApplicationListener<ApplicationEnvironment
 
     @Override
     public void onApplicationEvent(ApplicationEnvironmentPreparedEvent event) {
-        MutablePropertySources sources = event.getEnvironment().getPropertySources();
-        List<ConfigLocation> locations = sources.stream()
-                .filter(ConfigLocation.Marker.class::isInstance)
-                .map(marker -> ((ConfigLocation.Marker) marker).location)
-                .toList();
+        ConfigurableEnvironment environment = event.getEnvironment();
+        List<ConfigLocation> locations = ConfigLocation.allOf(environment);
         if (locations.isEmpty()) {
             return;
         }
-        Binder binder = Binder.get(event.getEnvironment());
+        Binder binder = Binder.get(environment);
         NightjarProperties properties = binder.bindOrCreate("nightjar", NightjarProperties.class);
-        Environment environment = event.getEnvironment();
-        Set<ConfigPrefix> prefixes = new LinkedHashSet<>();
-        locations.forEach(location -> prefixes.addAll(location.prefixes(environment)));
-        Map<ConfigPrefix, List<KeyValue>> contents = Map.of();
+        ConfigFormat format = ConfigFormat.of(environment);
+        Collection<KeyValue> entries = List.of();
         try (NightjarClient client = properties.connect(name -> bundle(binder, name))) {
-            try {
-                contents = read(client.store(), prefixes);
-            } catch (AuthException e) { // the user need not have access to a prefix for each profile
-                List<ConfigPrefix> denied = ConfigPrefix.deniedForProfiles(prefixes, environment, client.store());
-                denied.forEach(prefixes::remove);
-                contents = read(client.store(), prefixes);
-                warn(event, "cannot import " + denied + ": " + e.getMessage());
-            }
+            entries = readPermitted(
+                    event,
+                    client.store(),
+                    locations.stream()
+                            .filter(location -> location.hasRange(format))
+                            .toList(),
+                    format);
         } catch (NightjarException e) {
-            String message = "cannot import " + locations + " from nightjar.endpoints " + properties.endpoints() + ": "
+            List<String> imports = locations.stream()
+                    .map(ConfigLocation::declaration)
+                    .distinct()
+                    .toList();
+            String message = "cannot import " + imports + " from nightjar.endpoints " + properties.endpoints() + ": "
                     + e.getMessage();
             if (!(e instanceof UnavailableException) || locations.stream().anyMatch(ConfigLocation::isRequired)) {
                 throw new IllegalStateException(message, e);
             }
             warn(event, message);
         }
+        ImportedConfig config = new ImportedConfig(locations, format, entries);
         for (ConfigLocation location : locations) {
-            for (ConfigPrefix prefix : location.prefixes(environment)) {
-                sources.addAfter(
-                        location.markerName(), prefix.toSource(contents.getOrDefault(prefix, List.of()), environment));
+            if (location.isRequired() && entries.stream().noneMatch(entry -> location.has(entry, format))) {
+                if (location.isDocument(format)) {
+                    failUnlessIgnored(location, binder);
+                } else {
+                    warn(event, "the imported prefix " + location.key(format) + " has no keys");
+                }
             }
+            config.documentsOf(location).forEach(source -> warnOfIgnored(event, source));
         }
+        var unused = config.applyTo(environment);
+    }
+
+    private static void failUnlessIgnored(ConfigLocation missing, Binder binder) {
+        if (binder.bind("spring.config.on-not-found", ConfigDataNotFoundAction.class)
+                        .orElse(null)
+                != ConfigDataNotFoundAction.IGNORE) {
+            throw new ConfigDataLocationNotFoundException(ConfigDataLocation.of(missing.declaration()));
+        }
+    }
+
+    private static void warnOfIgnored(ApplicationEnvironmentPreparedEvent event, MapPropertySource source) {
+        Stream.of(source.getPropertyNames())
+                .filter(name -> name.matches("spring\\.(profiles\\..*|config\\.import.*)"))
+                .forEach(name -> warn(
+                        event,
+                        name + " in " + source.getName() + " has no effect; set it in a file or the environment"));
     }
 
     /** Initializers run once logging works. */
@@ -95,14 +119,36 @@ final class ConfigImporter implements ApplicationListener<ApplicationEnvironment
                         context -> LoggerFactory.getLogger(ConfigImporter.class).warn(message));
     }
 
-    private static Map<ConfigPrefix, List<KeyValue>> read(Store store, Set<ConfigPrefix> prefixes) {
-        List<Op> reads =
-                prefixes.stream().<Op>map(prefix -> Op.range(prefix.range())).toList();
-        Iterator<Result> results =
-                store.txn(new Op.Txn(List.of(), reads, List.of())).results().iterator();
-        Map<ConfigPrefix, List<KeyValue>> contents = new HashMap<>();
-        prefixes.forEach(prefix -> contents.put(prefix, ((Result.Range) results.next()).entries()));
-        return contents;
+    private static Collection<KeyValue> readPermitted(
+            ApplicationEnvironmentPreparedEvent event,
+            Store store,
+            List<ConfigLocation> locations,
+            ConfigFormat format) {
+        try {
+            return read(store, locations, format);
+        } catch (AuthException e) {
+            List<ConfigLocation> permitted = new ArrayList<>();
+            for (ConfigLocation location : locations) {
+                if (!location.isDenied(store, format)) {
+                    permitted.add(location);
+                } else if (List.of(event.getEnvironment().getActiveProfiles()).contains(location.profile())) {
+                    warn(event, "cannot import " + location.key(format) + ": " + e.getMessage());
+                }
+            }
+            return read(store, permitted, format);
+        }
+    }
+
+    /** Returns the entries at one revision, in key order. */
+    private static Collection<KeyValue> read(Store store, List<ConfigLocation> locations, ConfigFormat format) {
+        List<Op> reads = locations.stream()
+                .<Op>map(location -> Op.range(location.range(format)))
+                .toList();
+        Map<Bytes, KeyValue> entries = new TreeMap<>();
+        for (Result result : store.txn(new Op.Txn(List.of(), reads, List.of())).results()) {
+            ((Result.Range) result).entries().forEach(entry -> entries.put(entry.key(), entry));
+        }
+        return entries.values();
     }
 
     /** Builds a bundle from its properties, because there is no {@code SslBundles} bean yet. */

@@ -4,9 +4,15 @@
  */
 package dev.nightjar.spring;
 
+import dev.nightjar.AuthException;
+import dev.nightjar.KeyRange;
+import dev.nightjar.KeyValue;
+import dev.nightjar.Op;
+import dev.nightjar.Store;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.config.ConfigData;
 import org.springframework.boot.context.config.ConfigDataLoader;
@@ -15,27 +21,113 @@ import org.springframework.boot.context.config.ConfigDataLocation;
 import org.springframework.boot.context.config.ConfigDataLocationResolver;
 import org.springframework.boot.context.config.ConfigDataLocationResolverContext;
 import org.springframework.boot.context.config.ConfigDataResource;
-import org.springframework.core.env.Environment;
+import org.springframework.boot.context.config.Profiles;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.MapPropertySource;
+import org.springframework.core.env.PropertySource;
+import org.springframework.util.StringUtils;
 
-/** A {@code nightjar:} location in {@code spring.config.import}. It loads as a marker for {@link ConfigImporter}. */
+/**
+ * A {@code nightjar:} location in {@code spring.config.import}, or its variant for one profile. It loads as a marker,
+ * followed by the documents that have been read for it.
+ */
 final class ConfigLocation extends ConfigDataResource {
-    private final ConfigPrefix prefix;
+    static final String SCHEME = "nightjar:";
+
+    /** A key or a prefix. */
+    private final String path;
+
+    private final @Nullable String profile;
+
+    /** False for a default profile. */
+    private final boolean active;
+
     private final boolean required;
 
-    private ConfigLocation(ConfigDataLocation location) {
-        this.prefix = ConfigPrefix.parse(location.getValue());
-        this.required = !location.isOptional();
+    /** Identifies the {@link ImportedConfig} to load from, which only a resolver can look up. Null at the start. */
+    private final @Nullable String configId;
+
+    private ConfigLocation(ConfigDataLocation location, @Nullable String profile, boolean active, Binder binder) {
+        this.path = location.getNonPrefixedValue(SCHEME);
+        this.profile = profile;
+        this.active = active;
+        this.required = profile == null && !location.isOptional();
+        this.configId = binder.bind(ImportedConfig.ID_PROPERTY, String.class).orElse(null);
     }
 
-    /** Returns its prefix and those of the active profiles, by rising precedence. */
-    List<ConfigPrefix> prefixes(Environment environment) {
-        return Stream.concat(Stream.of(prefix), prefix.forProfiles(environment).stream())
+    /** Returns the locations that an environment imports, by falling precedence. */
+    static List<ConfigLocation> allOf(ConfigurableEnvironment environment) {
+        return environment.getPropertySources().stream()
+                .filter(Marker.class::isInstance)
+                .map(marker -> ((Marker) marker).location)
                 .toList();
+    }
+
+    @Nullable
+    String profile() {
+        return profile;
     }
 
     boolean isRequired() {
         return required;
+    }
+
+    /** Returns the value of {@code spring.config.import} that this is resolved from. */
+    String declaration() {
+        return SCHEME + path;
+    }
+
+    /** Returns whether this names one document instead of a prefix. */
+    boolean isDocument(ConfigFormat format) {
+        return format.isDocument(path);
+    }
+
+    /** Returns the imported prefix. A slash is added, so that {@code app} excludes {@code apple/}. */
+    String basePrefix() {
+        return path.isEmpty() || path.endsWith("/") ? path : path + "/";
+    }
+
+    /** Returns the document's key or the prefix. A profile has {@code db-dev.yaml} or {@code app,dev/}. */
+    String key(ConfigFormat format) {
+        if (isDocument(format)) {
+            String stem = StringUtils.stripFilenameExtension(path);
+            if (profile == null) {
+                return path;
+            }
+            return path.endsWith("/data")
+                    ? path.substring(0, path.lastIndexOf('/')) + "," + profile + "/data"
+                    : stem + "-" + profile + path.substring(stem.length());
+        }
+        String prefix = basePrefix();
+        return profile == null ? prefix : prefix.replaceFirst("/\\z", "") + "," + profile + "/";
+    }
+
+    /** Returns whether it has keys of its own. Only an active profile adds a prefix, and none to the root. */
+    boolean hasRange(ConfigFormat format) {
+        return profile == null || isDocument(format) || (active && basePrefix().length() > 1);
+    }
+
+    KeyRange range(ConfigFormat format) {
+        return isDocument(format) ? KeyRange.of(key(format)) : KeyRange.prefix(key(format));
+    }
+
+    /** Returns whether an entry is in its {@link #range}. */
+    boolean has(KeyValue entry, ConfigFormat format) {
+        String key = entry.key().toString();
+        return hasRange(format) && (isDocument(format) ? key.equals(key(format)) : key.startsWith(key(format)));
+    }
+
+    /** Returns whether this is a variant for a profile that the user may not read, which is not an error. */
+    boolean isDenied(Store store, ConfigFormat format) {
+        try {
+            if (profile != null) {
+                store.range(Op.range(range(format)).withCountOnly());
+            }
+            return false;
+        } catch (AuthException e) {
+            return true;
+        }
     }
 
     String markerName() {
@@ -44,22 +136,22 @@ final class ConfigLocation extends ConfigDataResource {
 
     @Override
     public boolean equals(@Nullable Object other) {
-        return other instanceof ConfigLocation that && prefix.equals(that.prefix) && required == that.required;
+        return other instanceof ConfigLocation that && path.equals(that.path) && Objects.equals(profile, that.profile);
     }
 
     @Override
     public int hashCode() {
-        return prefix.hashCode();
+        return Objects.hash(path, profile);
     }
 
     @Override
     public String toString() {
-        return (required ? "" : ConfigDataLocation.OPTIONAL_PREFIX) + prefix;
+        return declaration() + (profile == null ? "" : " (" + profile + ")");
     }
 
     /** An empty property source at the position of an import. */
-    static final class Marker extends MapPropertySource {
-        final ConfigLocation location;
+    private static final class Marker extends MapPropertySource {
+        private final ConfigLocation location;
 
         Marker(ConfigLocation location) {
             super(location.markerName(), Map.of());
@@ -70,17 +162,32 @@ final class ConfigLocation extends ConfigDataResource {
     static final class Loader implements ConfigDataLocationResolver<ConfigLocation>, ConfigDataLoader<ConfigLocation> {
         @Override
         public boolean isResolvable(ConfigDataLocationResolverContext context, ConfigDataLocation location) {
-            return location.hasPrefix(ConfigPrefix.SCHEME);
+            return location.hasPrefix(SCHEME);
         }
 
         @Override
         public List<ConfigLocation> resolve(ConfigDataLocationResolverContext context, ConfigDataLocation location) {
-            return List.of(new ConfigLocation(location));
+            return List.of(new ConfigLocation(location, null, true, context.getBinder()));
+        }
+
+        @Override
+        public List<ConfigLocation> resolveProfileSpecific(
+                ConfigDataLocationResolverContext context, ConfigDataLocation location, Profiles profiles) {
+            return profiles.getAccepted().stream()
+                    .map(profile -> new ConfigLocation(
+                            location, profile, profiles.getActive().contains(profile), context.getBinder()))
+                    .toList();
         }
 
         @Override
         public ConfigData load(ConfigDataLoaderContext context, ConfigLocation location) {
-            return new ConfigData(List.of(new Marker(location)));
+            List<PropertySource<?>> sources = new ArrayList<>(List.of(new Marker(location)));
+            sources.addAll(ImportedConfig.documentsOf(location.configId, location));
+            var options = ConfigData.Options.of(ConfigData.Option.IGNORE_IMPORTS, ConfigData.Option.IGNORE_PROFILES);
+            return new ConfigData(
+                    sources,
+                    ConfigData.PropertySourceOptions.always(
+                            location.profile == null ? options : options.with(ConfigData.Option.PROFILE_SPECIFIC)));
         }
     }
 }

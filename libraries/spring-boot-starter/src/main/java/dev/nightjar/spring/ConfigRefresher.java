@@ -5,18 +5,16 @@
 package dev.nightjar.spring;
 
 import dev.nightjar.Event;
+import dev.nightjar.KeyRange;
 import dev.nightjar.LocalCache;
 import dev.nightjar.NightjarException;
 import dev.nightjar.Store;
 import dev.nightjar.Subscription;
 import dev.nightjar.client.NightjarClient;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import java.util.TreeSet;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,15 +25,11 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.event.ContextClosedEvent;
 import org.springframework.context.event.ContextRefreshedEvent;
 import org.springframework.context.event.EventListener;
-import org.springframework.core.env.EnumerablePropertySource;
-import org.springframework.core.env.MapPropertySource;
-import org.springframework.core.env.MutablePropertySources;
-import org.springframework.core.env.PropertySource;
 
 /**
  * Keeps the imported properties current, and refreshes the application when they change. Thread-safe.
  *
- * <p>Each snapshot of one cache over all prefixes is compared with the environment. That covers changes during startup,
+ * <p>Each snapshot of one cache over all imports is compared with the environment. That covers changes during startup,
  * outages and compaction alike, and a refresh needs no request that could fail. The refresher has its own client,
  * because the application's beans may use another cluster or namespace than the import.
  */
@@ -45,26 +39,29 @@ final class ConfigRefresher implements LocalCache.Listener {
     private final ConfigurableApplicationContext context;
     private final RefreshScope scope;
     private final Supplier<NightjarClient> connector;
-    private final MutablePropertySources sources;
-    private final List<ConfigPrefix> prefixes;
+    private final Object environmentLock;
+    private final List<ConfigLocation> locations;
+    private final ConfigFormat format;
     private final RetryingExecutor subscriber = new RetryingExecutor("follow the imported configuration");
     private volatile @Nullable NightjarClient client;
 
-    ConfigRefresher(ConfigurableApplicationContext context, RefreshScope scope, Supplier<NightjarClient> connector) {
+    /** @param environmentLock the monitor that Spring Cloud holds while it replaces property sources */
+    ConfigRefresher(
+            ConfigurableApplicationContext context,
+            RefreshScope scope,
+            Object environmentLock,
+            Supplier<NightjarClient> connector) {
         this.context = context;
         this.scope = scope;
+        this.environmentLock = environmentLock;
         this.connector = connector;
-        this.sources = context.getEnvironment().getPropertySources();
-        this.prefixes = sources.stream()
-                .map(PropertySource::getName)
-                .filter(name -> name.startsWith(ConfigPrefix.SCHEME))
-                .map(ConfigPrefix::parse)
-                .toList();
+        this.locations = ConfigLocation.allOf(context.getEnvironment());
+        this.format = ConfigFormat.of(context.getEnvironment());
     }
 
     @EventListener
     void start(ApplicationStartedEvent event) {
-        if (context.equals(event.getApplicationContext()) && !prefixes.isEmpty()) {
+        if (context.equals(event.getApplicationContext()) && !locations.isEmpty()) {
             client = connector.get();
             subscriber.execute(this::subscribe);
         }
@@ -81,10 +78,11 @@ final class ConfigRefresher implements LocalCache.Listener {
 
     private void subscribe() {
         Store store = Objects.requireNonNull(client).store();
-        List<ConfigPrefix> permitted = new ArrayList<>(prefixes);
-        permitted.removeAll(ConfigPrefix.deniedForProfiles(prefixes, context.getEnvironment(), store));
-        store.cache(Subscription.of(permitted.stream().map(ConfigPrefix::range).toList()))
-                .addListener(this);
+        List<KeyRange> ranges = locations.stream()
+                .filter(location -> location.hasRange(format) && !location.isDenied(store, format))
+                .map(location -> location.range(format))
+                .toList();
+        store.cache(Subscription.of(ranges)).addListener(this);
     }
 
     /** The cache has failed, for example because a permission was revoked, which may be granted again. */
@@ -95,25 +93,17 @@ final class ConfigRefresher implements LocalCache.Listener {
 
     @Override
     public void onChange(LocalCache.Snapshot snapshot, List<Event> events) {
-        List<MapPropertySource> updated;
+        Thread.currentThread().setContextClassLoader(context.getClassLoader());
+        Set<String> changed;
         try {
-            updated = prefixes.stream()
-                    .map(prefix ->
-                            prefix.toSource(snapshot.range(prefix.range()).values(), context.getEnvironment()))
-                    .toList();
-        } catch (IllegalArgumentException e) {
+            var config = new ImportedConfig(
+                    locations, format, snapshot.range(KeyRange.all()).values());
+            synchronized (environmentLock) {
+                changed = config.applyTo(context.getEnvironment());
+            }
+        } catch (RuntimeException e) {
             LOG.error("keeping the configuration from before revision {}: {}", snapshot.revision(), e.getMessage());
             return;
-        }
-        Set<String> changed = new TreeSet<>();
-        for (MapPropertySource next : updated) {
-            if (sources.get(next.getName()) instanceof EnumerablePropertySource<?> previous) {
-                Stream.of(previous.getPropertyNames(), next.getPropertyNames())
-                        .flatMap(Stream::of)
-                        .filter(name -> !Objects.equals(previous.getProperty(name), next.getProperty(name)))
-                        .forEach(changed::add);
-                sources.replace(next.getName(), next);
-            }
         }
         if (!changed.isEmpty()) {
             refresh(changed, snapshot.revision());
@@ -121,7 +111,6 @@ final class ConfigRefresher implements LocalCache.Listener {
     }
 
     private void refresh(Set<String> changed, long revision) {
-        Thread.currentThread().setContextClassLoader(context.getClassLoader());
         try {
             try {
                 context.publishEvent(new EnvironmentChangeEvent(context, changed));

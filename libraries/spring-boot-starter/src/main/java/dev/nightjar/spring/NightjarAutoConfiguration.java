@@ -10,6 +10,7 @@ import dev.nightjar.client.NightjarClient;
 import dev.nightjar.recipes.SessionSupplier;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Supplier;
 import net.javacrumbs.shedlock.core.LockProvider;
 import org.springframework.beans.factory.ObjectProvider;
@@ -25,6 +26,7 @@ import org.springframework.boot.health.contributor.Health;
 import org.springframework.boot.health.contributor.HealthIndicator;
 import org.springframework.boot.ssl.DefaultSslBundleRegistry;
 import org.springframework.boot.ssl.SslBundles;
+import org.springframework.cloud.context.refresh.ContextRefresher;
 import org.springframework.cloud.context.scope.refresh.RefreshScope;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
@@ -166,9 +168,11 @@ public final class NightjarAutoConfiguration {
         ConfigRefresher nightjarConfigRefresher(
                 ConfigurableApplicationContext context,
                 RefreshScope scope,
+                ObjectProvider<ContextRefresher> actuator,
                 NightjarProperties properties,
                 ObjectProvider<SslBundles> bundles) {
-            return new ConfigRefresher(context, scope, () -> connect(properties, bundles));
+            Object lock = Objects.requireNonNullElseGet(actuator.getIfUnique(), Object::new);
+            return new ConfigRefresher(context, scope, lock, () -> connect(properties, bundles));
         }
     }
 }

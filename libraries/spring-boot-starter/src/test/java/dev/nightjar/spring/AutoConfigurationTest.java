@@ -32,6 +32,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.springframework.boot.actuate.health.HealthIndicator;
 import org.springframework.boot.autoconfigure.ssl.SslBundleRegistrar;
+import org.springframework.boot.availability.AvailabilityChangeEvent;
+import org.springframework.boot.availability.ReadinessState;
 import org.springframework.boot.ssl.SslBundle;
 import org.springframework.boot.ssl.SslBundleRegistry;
 import org.springframework.boot.ssl.SslStoreBundle;
@@ -223,6 +225,26 @@ class AutoConfigurationTest {
             assertThatThrownBy(() -> registry.setStatus(local, "asleep")).isInstanceOf(IllegalArgumentException.class);
             registry.setStatus(local, "up");
             assertThat(cluster.getPrefix("/services/")).hasSize(1);
+        }
+    }
+
+    @Test
+    void instance_is_not_listed_while_it_refuses_traffic(NightjarCluster cluster) {
+        try (var context = Application.run(cluster, "--nightjar.discovery.port=80")) {
+            ServiceRegistry<Registration> registry = context.getBean(AutoRegistration.class);
+            Registration local = context.getBean(Registration.class);
+            Application.eventually()
+                    .until(() -> !cluster.getPrefix("/services/").isEmpty());
+
+            AvailabilityChangeEvent.publish(context, ReadinessState.REFUSING_TRAFFIC);
+            Application.eventually().until(() -> cluster.getPrefix("/services/").isEmpty());
+            registry.setStatus(local, "UP");
+            assertThat(cluster.getPrefix("/services/")).isEmpty();
+            assertThat(registry.<String>getStatus(local)).isEqualTo("OUT_OF_SERVICE");
+
+            AvailabilityChangeEvent.publish(context, ReadinessState.ACCEPTING_TRAFFIC);
+            Application.eventually()
+                    .until(() -> !cluster.getPrefix("/services/").isEmpty());
         }
     }
 

@@ -28,6 +28,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.BeanCreationException;
 import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.boot.context.config.ConfigDataLocationNotFoundException;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.cloud.context.environment.EnvironmentChangeEvent;
@@ -102,13 +103,47 @@ class ConfigTest {
         try (var context = Application.run(
                 cluster, IMPORT, "--spring.profiles.active=dev,eu", "--nightjar.config.format=properties")) {
             Environment environment = context.getEnvironment();
-            assertThat(Stream.of(
-                            "min", "db.url", "db.hosts[0]", "db.hosts[1]", "db.user", "db.pool", "nightjar.namespace"))
+            assertThat(Stream.of("min", "db.url", "db.hosts[0]", "db.user", "db.pool", "nightjar.namespace"))
                     .map(environment::getProperty)
-                    .containsExactly("1", "yaml", "c", null, "d\u00e9v", "2", null);
+                    .containsExactly("1", "yaml", "c", "d\u00e9v", "2", null);
 
             cluster.put("/app,eu/limits.properties", "min=2");
             awaitLimits(context, "2..2");
+        }
+    }
+
+    @Test
+    void imported_value_does_not_change_the_profiles_of_a_named_document(NightjarCluster cluster) {
+        cluster.put("/db/data", "stage=prod\nmin=1\n#---\nspring.config.activate.on-profile=prod\nmin=9");
+        cluster.put("/db,dev/data", "max=3");
+        try (var context = Application.builder(cluster)
+                .properties("spring.profiles.active=${stage:dev}", "nightjar.config.format=properties")
+                .run("--spring.config.import=nightjar:/db/data")) {
+            assertThat(limits(context)).isEqualTo("1..3");
+        }
+    }
+
+    @Test
+    @ExtendWith(OutputCaptureExtension.class)
+    void what_would_have_no_effect_is_reported(NightjarCluster cluster, CapturedOutput log) {
+        cluster.put("/app/application.yaml", "spring.profiles.active: dev");
+        String imports = "--spring.config.import=nightjar:/app/,nightjar:/typo/,optional:nightjar:/absent.yaml";
+        try (var context = Application.run(cluster, imports)) {
+            assertThat(context.getEnvironment().getActiveProfiles()).isEmpty();
+            assertThat(log.getAll()).contains("/typo/ has no keys", "spring.profiles.active in nightjar:/app/");
+        }
+        assertThatThrownBy(() -> Application.run(cluster, "--spring.config.import=nightjar:/absent.yaml"))
+                .isInstanceOf(ConfigDataLocationNotFoundException.class);
+    }
+
+    @Test
+    @ExtendWith(OutputCaptureExtension.class)
+    void value_that_cannot_be_decrypted_keeps_the_last_configuration(
+            NightjarCluster cluster, Store store, CapturedOutput log) {
+        try (var context = Application.run(cluster, IMPORT, "--encrypt.key=secret")) {
+            store.txn(Op.when().then(Op.put("/app/min", "2"), Op.put("/app/password", "{cipher}00")));
+            Application.eventually().until(() -> log.getAll().contains("Cannot decrypt: key=password"));
+            assertThat(context.getEnvironment().getProperty("min")).isEqualTo("1");
         }
     }
 
@@ -261,7 +296,7 @@ class ConfigTest {
         String timeout = "--nightjar.request-timeout=500ms";
         cluster.member(0).stop();
         assertThatThrownBy(() -> Application.run(cluster, IMPORT, timeout))
-                .hasMessageContainingAll("nightjar:/app/", cluster.connectString())
+                .hasMessageContainingAll("nightjar:/app", cluster.connectString())
                 .hasCauseInstanceOf(UnavailableException.class);
 
         try (var context = Application.run(cluster, "--spring.config.import=optional:nightjar:/app/", timeout)) {
