@@ -44,6 +44,8 @@ import dev.nightjar.server.rpc.RequestObserver;
 import dev.nightjar.server.rpc.RequestSizeLimit;
 import dev.nightjar.server.rpc.Statuses;
 import dev.nightjar.server.rpc.UnaryCall;
+import dev.nightjar.server.rpc.WriteChecks;
+import dev.nightjar.server.rpc.WriteChecks.Write;
 import dev.nightjar.server.rpc.kv.ResponseAdmission.Estimate;
 import dev.nightjar.server.rpc.kv.ResponseAdmission.Estimator;
 import dev.nightjar.wire.RawCall;
@@ -60,7 +62,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The KV service. Writes are validated here and passed to the {@link WritePath}; reads are served from the store.
+ * The KV service. Writes pass the {@link WriteChecks} and go to the {@link WritePath}; reads are served from the store.
  *
  * <p>A range with few keys and at most {@link LargeResponseSender#MAX_UNCHUNKED_BYTES} is read and encoded on the event
  * loop, if its records are in the page cache. Everything else passes {@link ResponseAdmission} and is read on a reader thread, see
@@ -82,7 +84,7 @@ public final class KvServer implements MethodRegistry.Service {
     private final ReadPath reads;
     private final WritePath writes;
     private final RaftStatus raft;
-    private final Supplier<AuthView> authView;
+    private final WriteChecks checks;
     private final RequestObserver observer;
     private final RequestSizeLimit sizeLimit;
     private final KvEncoder encoder;
@@ -103,7 +105,7 @@ public final class KvServer implements MethodRegistry.Service {
         this.reads = reads;
         this.writes = writes;
         this.raft = raft;
-        this.authView = authView;
+        this.checks = new WriteChecks(writes, authView, sizeLimit);
         this.observer = observer;
         this.sizeLimit = sizeLimit;
         this.encoder = new KvEncoder(headers);
@@ -162,20 +164,16 @@ public final class KvServer implements MethodRegistry.Service {
         byte[] body = put.getSerializedSize() == received.length ? received : put.toByteArray();
         byte[] key = put.getKey().toByteArray();
         call.recordRequest(body);
-        ApiError invalid = orTooLarge(RequestChecks.check(put), message);
-        if (!authorizeWrite(call, invalid, permissions -> permissions.checkPut(key, put.getLease(), put.getPrevKv()))) {
-            return;
-        }
-        long cost = RequestChecks.putCost(key.length, put.getValue().size());
-        Estimate estimate = invalid == null && put.getPrevKv() ? newEstimator().estimatePrevKv(key) : Estimate.SMALL;
-        StateGrowth growth = StateGrowth.of(UnsafeByteOperations.unsafeWrap(key), put.getLease());
-        call.afterQuotaCheck(
-                writes,
-                cost,
-                call::fail,
-                invalid != null
-                        ? () -> call.fail(invalid)
-                        : () -> write(call, CommandType.PUT, body, growth, estimate));
+        var write = new Write(
+                received.length,
+                RequestChecks.check(put),
+                permissions -> permissions.checkPut(key, put.getLease(), put.getPrevKv()),
+                RequestChecks.putCost(key.length, put.getValue().size()));
+        checks.admit(call, write, call::fail, () -> {
+            Estimate estimate = put.getPrevKv() ? newEstimator().estimatePrevKv(key) : Estimate.SMALL;
+            StateGrowth growth = StateGrowth.of(UnsafeByteOperations.unsafeWrap(key), put.getLease());
+            return writing(call, CommandType.PUT, body, growth, estimate);
+        });
     }
 
     private void deleteRange(UnaryCall call, ByteBuf message) {
@@ -185,17 +183,15 @@ public final class KvServer implements MethodRegistry.Service {
         }
         byte[] body = request.toByteArray();
         call.recordRequest(body);
-        ApiError invalid = orTooLarge(RequestChecks.check(request), message);
-        if (invalid != null) {
-            call.fail(invalid);
-        } else if (authorizeWrite(call, null, permissions -> permissions.check(request))) {
-            write(
-                    call,
-                    CommandType.DELETE_RANGE,
-                    body,
-                    StateGrowth.NONE,
-                    newEstimator().estimate(request));
-        }
+        var write = new Write(
+                message.readableBytes(),
+                RequestChecks.check(request),
+                permissions -> permissions.check(request),
+                WriteChecks.NO_QUOTA);
+        checks.admit(call, write, call::fail, () -> {
+            Estimate estimate = newEstimator().estimate(request);
+            return writing(call, CommandType.DELETE_RANGE, body, StateGrowth.NONE, estimate);
+        });
     }
 
     private void txn(UnaryCall call, ByteBuf message) {
@@ -219,7 +215,8 @@ public final class KvServer implements MethodRegistry.Service {
         Authorization.Check check = permissions -> permissions.check(request);
         ApiError invalid = RequestChecks.check(request, txnLimits.maxOps());
         if (!RequestChecks.isReadOnly(request)) {
-            writeTxn(call, request, body, orTooLarge(invalid, message), check);
+            var write = new Write(message.readableBytes(), invalid, check, RequestChecks.cost(request));
+            checks.admit(call, write, call::fail, () -> prepareTxn(call, request, body));
         } else if (invalid != null) {
             call.fail(invalid);
         } else if (!call.raw().memory().request().tryRetain(body.length + TxnLimits.parsedBytes(request))) {
@@ -229,22 +226,16 @@ public final class KvServer implements MethodRegistry.Service {
         }
     }
 
-    private void writeTxn(
-            UnaryCall call, TxnRequest request, byte[] body, @Nullable ApiError invalid, Authorization.Check check) {
-        if (!authorizeWrite(call, invalid, check)) {
-            return;
+    private Runnable prepareTxn(UnaryCall call, TxnRequest request, byte[] body) {
+        if (txnLimits.isExceededBy(request)) {
+            return () -> call.fail(ApiError.TOO_MANY_OPS);
         }
-        Runnable step;
-        if (invalid != null) {
-            step = () -> call.fail(invalid);
-        } else if (txnLimits.isExceededBy(request)) {
-            step = () -> call.fail(ApiError.TOO_MANY_OPS);
-        } else {
-            Estimate estimate = newEstimator().estimate(request);
-            StateGrowth growth = StateGrowth.of(request);
-            step = () -> write(call, CommandType.TXN, body, growth, estimate);
-        }
-        call.afterQuotaCheck(writes, RequestChecks.cost(request), call::fail, step);
+        return writing(
+                call,
+                CommandType.TXN,
+                body,
+                StateGrowth.of(request),
+                newEstimator().estimate(request));
     }
 
     private void compact(UnaryCall call, ByteBuf message) {
@@ -252,13 +243,15 @@ public final class KvServer implements MethodRegistry.Service {
         if (request == null) {
             return;
         }
-        if (sizeLimit.isExceededBy(message.readableBytes())) {
-            call.fail(ApiError.REQUEST_TOO_LARGE);
-        } else if (request.getPhysical()) {
-            compactPhysically(call, request);
-        } else {
-            write(call, CommandType.COMPACTION, request.toByteArray(), StateGrowth.NONE, Estimate.SMALL);
-        }
+        var write = new Write(message.readableBytes(), null, Authorization.Check.NONE, WriteChecks.NO_QUOTA);
+        checks.admit(
+                call,
+                write,
+                call::fail,
+                () -> request.getPhysical()
+                        ? () -> compactPhysically(call, request)
+                        : writing(
+                                call, CommandType.COMPACTION, request.toByteArray(), StateGrowth.NONE, Estimate.SMALL));
     }
 
     /**
@@ -302,28 +295,9 @@ public final class KvServer implements MethodRegistry.Service {
 
     // Writes
 
-    /** As in etcd, unknown fields count towards the size of a write. They do not enter the log. */
-    private @Nullable ApiError orTooLarge(@Nullable ApiError error, ByteBuf message) {
-        return error == null && sizeLimit.isExceededBy(message.readableBytes()) ? ApiError.REQUEST_TOO_LARGE : error;
-    }
-
-    /**
-     * Authorizes a write before it can raise the quota alarm or enter the log; apply checks it again. As in etcd, an
-     * invalid request is reported as such, regardless of the user's permissions.
-     */
-    private boolean authorizeWrite(UnaryCall call, @Nullable ApiError invalid, Authorization.Check check) {
-        if (!authView.get().enabled()) {
-            return true;
-        }
-        if (invalid != null) {
-            call.fail(invalid);
-            return false;
-        }
-        return call.authorizeWrite(check);
-    }
-
-    private void write(UnaryCall call, CommandType type, byte[] body, StateGrowth growth, Estimate estimate) {
-        ResponseAdmission.admit(
+    /** Returns the step that proposes a write, once there is memory for its response. */
+    private Runnable writing(UnaryCall call, CommandType type, byte[] body, StateGrowth growth, Estimate estimate) {
+        return () -> ResponseAdmission.admit(
                 call, estimate, () -> propose(call, type, body, growth, result -> respond(call, result)));
     }
 

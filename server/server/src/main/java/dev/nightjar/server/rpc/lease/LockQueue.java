@@ -13,7 +13,6 @@ import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.api.etcdserverpb.RequestOp;
 import dev.nightjar.api.etcdserverpb.TxnRequest;
 import dev.nightjar.api.mvccpb.KeyValue;
-import dev.nightjar.core.ApiError;
 import dev.nightjar.core.ProtoParser;
 import dev.nightjar.core.apply.CommandType;
 import dev.nightjar.core.apply.RequestChecks;
@@ -36,6 +35,8 @@ import dev.nightjar.server.node.proposal.PendingWrite;
 import dev.nightjar.server.rpc.Authorization;
 import dev.nightjar.server.rpc.RequestSizeLimit;
 import dev.nightjar.server.rpc.UnaryCall;
+import dev.nightjar.server.rpc.WriteChecks;
+import dev.nightjar.server.rpc.WriteChecks.Write;
 import dev.nightjar.wire.memory.ResourcePool;
 import io.grpc.Status;
 import java.nio.ByteBuffer;
@@ -104,7 +105,7 @@ public final class LockQueue {
     private final WatchShards shards;
     private final Supplier<AuthView> authView;
     private final LeaseServer leases;
-    private final RequestSizeLimit sizeLimit;
+    private final WriteChecks checks;
 
     public LockQueue(
             ReadPath reads,
@@ -118,7 +119,7 @@ public final class LockQueue {
         this.shards = shards;
         this.authView = authView;
         this.leases = leases;
-        this.sizeLimit = sizeLimit;
+        this.checks = new WriteChecks(writes, authView, sizeLimit);
     }
 
     /** Returns the range of a queue's keys; "0" is the successor of "/". */
@@ -266,27 +267,25 @@ public final class LockQueue {
     /** Deletes a key; succeeds even if it does not exist. */
     void delete(UnaryCall call, ByteString key, Consumer<Result> onSuccess) {
         DeleteRangeRequest request = DeleteRangeRequest.newBuilder().setKey(key).build();
-        if (validate(call, request, RequestChecks.check(request))
-                && call.authorizeWrite(permissions -> permissions.check(request))) {
-            propose(call, CommandType.DELETE_RANGE, request, onSuccess);
-        }
+        var write = new Write(
+                request.getSerializedSize(),
+                RequestChecks.check(request),
+                permissions -> permissions.check(request),
+                WriteChecks.NO_QUOTA);
+        admit(call, write, () -> propose(call, CommandType.DELETE_RANGE, request, onSuccess));
     }
 
-    /** The quota is checked last, because exceeding it raises an alarm. */
     private void admit(UnaryCall call, TxnRequest request, Runnable step) {
-        if (validate(call, request, RequestChecks.check(request, MAX_TXN_OPS))
-                && call.authorizeWrite(permissions -> permissions.check(request))) {
-            call.afterQuotaCheck(writes, RequestChecks.cost(request), error -> fail(call, error.text()), step);
-        }
+        var write = new Write(
+                request.getSerializedSize(),
+                RequestChecks.check(request, MAX_TXN_OPS),
+                permissions -> permissions.check(request),
+                RequestChecks.cost(request));
+        admit(call, write, step);
     }
 
-    /** Fails the call if the request is invalid or too large; such requests must not enter the log. */
-    private boolean validate(UnaryCall call, MessageLite request, @Nullable ApiError invalid) {
-        if (invalid != null || sizeLimit.isExceededBy(request.getSerializedSize())) {
-            fail(call, (invalid == null ? ApiError.REQUEST_TOO_LARGE : invalid).text());
-            return false;
-        }
-        return true;
+    private void admit(UnaryCall call, Write write, Runnable step) {
+        checks.admit(call, write, error -> fail(call, error.text()), () -> step);
     }
 
     private void propose(UnaryCall call, CommandType type, MessageLite request, Consumer<Result> onSuccess) {
