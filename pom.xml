@@ -25,6 +25,8 @@
     <module>server/core</module>
     <module>server/backup</module>
     <module>server/standby</module>
+    <module>server/gateway</module>
+    <module>server/console</module>
     <module>server/server</module>
     <module>tools/cli-support</module>
     <module>server/launcher</module>
@@ -70,7 +72,7 @@
     <tink.version>1.24.0</tink.version>
     <opentelemetry.version>1.68.0</opentelemetry.version>
 
-    <!-- The console's libraries. server/server/src/main/resources/console/files.properties repeats these versions. -->
+    <!-- The console's libraries. server/console/src/main/resources/dev/nightjar/console/files.properties repeats these versions. -->
     <lit-html.version>3.3.2</lit-html.version>
     <uplot.version>1.6.30</uplot.version>
 
@@ -186,6 +188,16 @@
       <dependency>
         <groupId>dev.nightjar</groupId>
         <artifactId>nightjar-standby</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-gateway</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-console</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

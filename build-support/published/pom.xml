@@ -99,6 +99,10 @@
                     <shadedPattern>${nightjar.relocated}.standby.</shadedPattern>
                   </relocation>
                   <relocation>
+                    <pattern>dev.nightjar.gateway.</pattern>
+                    <shadedPattern>${nightjar.relocated}.gateway.</shadedPattern>
+                  </relocation>
+                  <relocation>
                     <pattern>dev.nightjar.server.</pattern>
                     <shadedPattern>${nightjar.relocated}.server.</shadedPattern>
                   </relocation>

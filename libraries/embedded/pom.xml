@@ -84,8 +84,6 @@
                   <exclude>com.google.android:annotations</exclude>
                   <exclude>*:*-annotations</exclude>
                   <exclude>*:*_annotations</exclude>
-                  <!-- An embedded server has no console. -->
-                  <exclude>org.webjars.npm:*</exclude>
                   <!-- Never loaded -->
                   <exclude>io.netty:netty-codec-socks</exclude>
                   <exclude>io.opentelemetry:opentelemetry-sdk-logs</exclude>

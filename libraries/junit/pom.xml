@@ -105,6 +105,7 @@
                 <exclude>dev.nightjar:nightjar-core</exclude>
                 <exclude>dev.nightjar:nightjar-backup</exclude>
                 <exclude>dev.nightjar:nightjar-standby</exclude>
+                <exclude>dev.nightjar:nightjar-gateway</exclude>
                 <exclude>dev.nightjar:nightjar-server</exclude>
                 <exclude>dev.nightjar:nightjar-rpc</exclude>
                 <exclude>dev.nightjar:nightjar-testkit</exclude>

@@ -195,8 +195,10 @@ class JarContentsTest {
                 .map(found -> prefix + found.group(1).replace('.', '/') + "/")
                 .toList();
         assertThat(CLASSES.keySet())
-                .filteredOn(name -> name.matches(
-                        prefix + "(?!api|rpc|common|wire|consensus|core|backup|standby|server|embedded|log|testkit).*"))
+                .filteredOn(
+                        name -> name.matches(
+                                prefix
+                                        + "(?!api|rpc|common|wire|consensus|core|backup|standby|gateway|server|embedded|log|testkit).*"))
                 .isNotEmpty()
                 .filteredOn(name -> named.stream().noneMatch(name::startsWith))
                 .isEmpty();

@@ -23,7 +23,7 @@ import java.util.Properties;
  */
 record ConsoleFile(String contentType, byte[] content, String entityTag) {
 
-    private static final String DIRECTORY = "/console/";
+    private static final String DIRECTORY = "/dev/nightjar/console/";
     private static final String INDEX = DIRECTORY + "files.properties";
     private static final int TAG_BYTES = 12;
 

@@ -24,7 +24,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class ConsoleHandlerTest {
-    private static final Path SOURCES = Path.of("src/main/resources/console");
+    private static final Path SOURCES = Path.of("../console/src/main/resources/dev/nightjar/console");
     private static final Pattern RELATIVE_IMPORT = Pattern.compile("(?:from|import) ?['\"](\\.[^'\"]+)['\"]");
 
     private final HttpHandler handler = TestHandlers.of(new FakeHealth(), new Metrics(), Runnable::run, false);

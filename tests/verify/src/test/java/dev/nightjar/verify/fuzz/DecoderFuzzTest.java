@@ -47,7 +47,7 @@ class DecoderFuzzTest {
 
     @Test
     void json() throws IOException {
-        fuzz("json", "dev.nightjar.server.gateway.Gateway");
+        fuzz("json", "dev.nightjar.gateway.Gateway");
     }
 
     @Test

@@ -43,7 +43,7 @@ final class JazzerProcess {
      */
     private static final List<String> INSTRUMENTED = List.of(
             "dev.nightjar.wire.**",
-            "dev.nightjar.server.gateway.**",
+            "dev.nightjar.gateway.**",
             "dev.nightjar.server.http.**",
             "dev.nightjar.server.peer.**",
             "dev.nightjar.server.rpc.**",

@@ -50,6 +50,7 @@ class LayeringTest {
             "core",
             "backup",
             "standby",
+            "gateway",
             "server",
             "cli",
             "launcher",
@@ -79,20 +80,21 @@ class LayeringTest {
 
     @ParameterizedTest
     @CsvSource({
-        "api, common wire consensus core backup standby server launcher testkit ctl",
-        "common, api wire consensus core backup standby server launcher testkit ctl",
-        "wire, api consensus core backup server launcher testkit ctl",
-        "consensus, api wire core backup server launcher testkit ctl",
-        "core, wire consensus backup standby server launcher testkit ctl",
-        "backup, wire consensus standby server launcher testkit ctl rpc client",
-        "standby, wire consensus backup server launcher testkit ctl client",
+        "api, common wire consensus core backup standby gateway server launcher testkit ctl",
+        "common, api wire consensus core backup standby gateway server launcher testkit ctl",
+        "wire, api consensus core backup gateway server launcher testkit ctl",
+        "consensus, api wire core backup gateway server launcher testkit ctl",
+        "core, wire consensus backup standby gateway server launcher testkit ctl",
+        "backup, wire consensus standby gateway server launcher testkit ctl rpc client",
+        "standby, wire consensus backup gateway server launcher testkit ctl client",
+        "gateway, consensus core backup standby server launcher testkit ctl rpc client",
         "server, launcher testkit ctl rpc client",
-        "cli, api common wire consensus core backup server launcher testkit ctl",
+        "cli, api common wire consensus core backup gateway server launcher testkit ctl",
         "launcher, testkit ctl",
         "testkit, launcher ctl",
-        "ctl, wire consensus core backup standby server launcher testkit",
-        "rpc, wire consensus core backup standby server launcher testkit ctl client embedded",
-        "client, wire consensus core backup server launcher testkit ctl embedded"
+        "ctl, wire consensus core backup standby gateway server launcher testkit",
+        "rpc, wire consensus core backup standby gateway server launcher testkit ctl client embedded",
+        "client, wire consensus core backup gateway server launcher testkit ctl embedded"
     })
     void module_does_not_depend_on_forbidden_modules(String module, String others) {
         String[] forbidden = Arrays.stream(others.split(" "))
@@ -209,9 +211,8 @@ class LayeringTest {
         "server, server.logging, server.config",
         "server, server.metrics, server.config server.logging server.node server.peer server.rpc",
         "server, server.http, server.budget server.config server.logging server.metrics server.node",
-        "server, server.listener, server.config server.gateway server.metrics server.node server.peer server.rpc"
+        "server, server.listener, server.config server.metrics server.node server.peer server.rpc"
                 + " server.security server.budget server.audit",
-        "server, server.gateway, ''",
         "server, server.dns, ''",
         "server, server.security, server.config server.dns server.logging",
         "server, server.peer, server.config server.logging",
@@ -356,6 +357,7 @@ class LayeringTest {
                         "dev.nightjar.core..",
                         "dev.nightjar.backup..",
                         "dev.nightjar.standby..",
+                        "dev.nightjar.gateway..",
                         "dev.nightjar.server..",
                         "dev.nightjar.embedded..")
                 .and()
@@ -381,6 +383,7 @@ class LayeringTest {
                 .that()
                 .resideInAnyPackage(
                         "dev.nightjar.core..",
+                        "dev.nightjar.gateway..",
                         "dev.nightjar.server..",
                         "dev.nightjar.launcher..",
                         "dev.nightjar.consensus..")

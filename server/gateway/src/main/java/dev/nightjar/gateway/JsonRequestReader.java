@@ -1,0 +1,371 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.gateway;
+
+import com.google.gson.Strictness;
+import com.google.gson.stream.JsonReader;
+import com.google.gson.stream.MalformedJsonException;
+import com.google.protobuf.CodedOutputStream;
+import com.google.protobuf.Message;
+import com.google.protobuf.util.JsonFormat;
+import dev.nightjar.wire.HttpCall;
+import dev.nightjar.wire.memory.BufferReservation;
+import dev.nightjar.wire.memory.RequestReservation;
+import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
+import io.grpc.Status;
+import io.grpc.StatusException;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufInputStream;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.io.Reader;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Parses the body of a gateway call into protobuf requests, one per JSON object, as the body arrives. Delivers nothing
+ * while the handler has paused reading. Not thread-safe; confined to the event loop.
+ *
+ * <p>Requests of up to {@link #MAX_INLINE_BYTES} are parsed on the event loop. Larger ones can take about 50 ms and are
+ * offloaded. Reading them pauses until there is memory for the whole request.
+ */
+final class JsonRequestReader implements RequestReservation.Receiver {
+
+    private static final JsonFormat.Parser PARSER = JsonFormat.parser().ignoringUnknownFields();
+
+    /** Any request of this size is parsed within a millisecond. */
+    static final int MAX_INLINE_BYTES = 8 * 1024;
+
+    private static final Status UNEXPECTED_EOF = Status.INVALID_ARGUMENT.withDescription("unexpected EOF");
+
+    /** The estimated heap size of one value in the parse tree and the resulting message. */
+    private static final int VALUE_BYTES = 128;
+
+    /** The text of a request, its strings and its message. */
+    private static final int REQUEST_COPIES = 3;
+
+    /** Truncates parser errors, which can quote the input. */
+    private static final int MAX_REASON_LENGTH = 200;
+
+    /** Receives the parsed requests, on the event loop. */
+    interface Sink {
+        /** Delivers a serialized request and transfers ownership of the buffer. */
+        void onRequest(ByteBuf message);
+
+        /** Signals that there are no more requests. */
+        void onLastRequest();
+
+        /** Ends the call with an error that did not come from the handler. */
+        void fail(Status status);
+    }
+
+    private final Sink sink;
+    private final Consumer<Supplier<Runnable>> offloader;
+    private final HttpCall http;
+    private final Route route;
+    private final JsonObjectSplitter splitter;
+    private final BufferReservation buffered;
+    private final RequestReservation request;
+    private long maxObjectBytes;
+
+    /** Whether {@link #request} is for the object that is being received or parsed. */
+    private boolean reserved;
+
+    private boolean awaitingMemory;
+
+    private boolean parsing;
+
+    /** The result of offloaded parsing, which is delivered next. */
+    private @Nullable ByteBuf parsed;
+
+    private boolean autoRead = true;
+    private boolean delivering;
+
+    private boolean bodyEnded;
+
+    /** Set when no more requests will be delivered. Also read by the conversion thread. */
+    private volatile boolean done;
+
+    JsonRequestReader(HttpCall http, Route route, Consumer<Supplier<Runnable>> offloader, Sink sink) {
+        this.sink = sink;
+        this.offloader = offloader;
+        this.http = http;
+        this.route = route;
+        splitter = new JsonObjectSplitter(route.maxJsonBytes(), http::buffer);
+        maxObjectBytes = route.maxJsonBytes();
+        buffered = http.memory().connection().newBuffer(Resource.OFF_HEAP, this::onRequestEvicted);
+        request = http.memory().request();
+    }
+
+    void setContentLength(long bytes) {
+        maxObjectBytes = Math.min(maxObjectBytes, bytes);
+    }
+
+    @Override
+    public void onRequestMemory() {
+        setAwaitingMemory(false);
+        deliver();
+    }
+
+    @Override
+    public void onRequestEvicted() {
+        sink.fail(ResourcePool.TOO_MANY_BYTES);
+    }
+
+    private void setAwaitingMemory(boolean waiting) {
+        if (awaitingMemory != waiting) {
+            awaitingMemory = waiting;
+            buffered.setWaitingForServer(waiting);
+            http.setWaitingForMemory(waiting);
+        }
+    }
+
+    void onBody(ByteBuf chunk) {
+        if (!done) {
+            if (reserved) {
+                request.onReceived(chunk.readableBytes());
+            }
+            splitter.add(chunk);
+        }
+        deliver();
+    }
+
+    void onEnd() {
+        bodyEnded = true;
+        deliver();
+    }
+
+    void setAutoRead(boolean enabled) {
+        autoRead = enabled;
+        if (enabled) {
+            deliver();
+        }
+    }
+
+    /** Returns whether more requests can be delivered. */
+    boolean isOpen() {
+        return !done;
+    }
+
+    /** Releases all buffered input. */
+    void close() {
+        done = true;
+        splitter.close();
+        if (parsed != null) {
+            parsed.release();
+            parsed = null;
+        }
+        buffered.release();
+    }
+
+    /** Delivers all complete requests, unless reading is paused. */
+    private void deliver() {
+        if (delivering) {
+            return;
+        }
+        delivering = true;
+        try {
+            while (canDeliver() && deliverNext()) {
+                // each iteration delivers or offloads one request
+            }
+            charge();
+            if (bodyEnded && canDeliver()) {
+                deliverEnd();
+            }
+        } catch (StatusException e) {
+            sink.fail(e.getStatus());
+        } finally {
+            delivering = false;
+        }
+        if (!bodyEnded && !parsing && ((autoRead && !awaitingMemory) || done)) {
+            http.read();
+        }
+    }
+
+    private boolean canDeliver() {
+        return autoRead && !done && !parsing && !awaitingMemory;
+    }
+
+    private boolean deliverNext() throws StatusException {
+        ByteBuf message = parsed;
+        if (message != null) {
+            parsed = null;
+            deliver(message);
+            return true;
+        }
+        ByteBuf json = splitter.next();
+        if (json == null) {
+            reserveIfLarge();
+            return false;
+        }
+        buffered.markProgress();
+        try {
+            if (json.readableBytes() <= MAX_INLINE_BYTES) {
+                deliver(toProtobuf(json));
+            } else {
+                long bytes = json.readableBytes() + (long) VALUE_BYTES * splitter.lastValueCount();
+                if (!request.tryRetain(Math.max(bytes, (long) REQUEST_COPIES * json.readableBytes()))) {
+                    throw ResourcePool.TOO_MANY_BYTES.asException();
+                }
+                ByteBuf retained = json.retain();
+                request.addTasks(1);
+                parsing = true;
+                offloader.accept(() -> parseOffloaded(retained));
+            }
+        } finally {
+            json.release();
+        }
+        return true;
+    }
+
+    private void reserveIfLarge() {
+        if (!reserved && splitter.bufferedBytes() > MAX_INLINE_BYTES && !bodyEnded) {
+            reserved = request.tryReserve(REQUEST_COPIES * maxObjectBytes, this);
+            setAwaitingMemory(!reserved);
+            if (reserved) {
+                request.onReceived(0);
+            }
+        }
+    }
+
+    private void charge() throws StatusException {
+        long bytes = (long) splitter.capacity() + (parsed == null ? 0 : parsed.capacity());
+        if (!buffered.tryResize(request.uncoveredBytes(bytes))) {
+            throw ResourcePool.TOO_MANY_BYTES.asException();
+        }
+    }
+
+    /** Runs on the conversion thread and returns the continuation for the event loop. */
+    private Runnable parseOffloaded(ByteBuf json) {
+        try {
+            if (done) {
+                return this::endParsing;
+            }
+            ByteBuf message = toProtobuf(json);
+            return () -> onParsed(message);
+        } catch (StatusException e) {
+            return () -> {
+                sink.fail(e.getStatus());
+                endParsing();
+            };
+        } finally {
+            json.release();
+        }
+    }
+
+    /** Called when offloaded parsing has finished, successfully or not. */
+    void endParsing() {
+        if (parsing) {
+            parsing = false;
+            request.addTasks(-1);
+            if (done) {
+                request.release();
+            }
+        }
+    }
+
+    private void onParsed(ByteBuf message) {
+        endParsing();
+        if (done) {
+            message.release();
+        } else {
+            parsed = message;
+            deliver();
+        }
+    }
+
+    private void deliverEnd() throws StatusException {
+        if (splitter.bufferedBytes() > 0) {
+            throw UNEXPECTED_EOF.asException();
+        }
+        if (route.hasUnaryRequest()) {
+            deliver(http.buffer(0)); // an empty body is an empty request
+        } else {
+            done = true;
+            sink.onLastRequest();
+        }
+    }
+
+    private void deliver(ByteBuf message) {
+        // The sink charges the message; the remaining input is charged again afterwards.
+        reserved = false;
+        buffered.release();
+        var _ = request.tryRetain(RequestReservation.arrayBytes(message.readableBytes()));
+        sink.onRequest(message);
+        if (route.hasUnaryRequest()) {
+            close(); // like etcd, ignore anything after the first object
+            sink.onLastRequest();
+        }
+    }
+
+    /** Converts JSON to a serialized request. Thread-safe. */
+    private ByteBuf toProtobuf(ByteBuf json) throws StatusException {
+        Message request = parse(json);
+        int bytes = request.getSerializedSize();
+        int max = route.maxMessageBytes();
+        if (bytes > max) {
+            throw Status.RESOURCE_EXHAUSTED
+                    .withDescription("grpc: received message larger than max (" + bytes + " vs. " + max + ")")
+                    .asException();
+        }
+        ByteBuf message = http.buffer(bytes);
+        try {
+            CodedOutputStream out = CodedOutputStream.newInstance(message.nioBuffer(0, bytes));
+            request.writeTo(out);
+            out.flush();
+        } catch (IOException e) {
+            message.release();
+            throw new UncheckedIOException(e);
+        }
+        return message.writerIndex(bytes);
+    }
+
+    private Message parse(ByteBuf json) throws StatusException {
+        Message.Builder request = route.requestPrototype().newBuilderForType();
+        try {
+            checkSyntax(json);
+            PARSER.merge(reader(json), request);
+        } catch (IOException e) {
+            throw Status.INVALID_ARGUMENT
+                    .withDescription("malformed request: " + reason(e))
+                    .withCause(e)
+                    .asException();
+        }
+        return request.build();
+    }
+
+    /**
+     * {@link JsonFormat} also accepts comments, other quotes and other separators, which would hide any number of
+     * values from the limit in {@link JsonObjectSplitter}. This pass builds no tree.
+     */
+    private static void checkSyntax(ByteBuf json) throws IOException {
+        JsonReader strict = new JsonReader(reader(json));
+        strict.setStrictness(Strictness.STRICT);
+        try {
+            strict.skipValue();
+        } catch (MalformedJsonException e) {
+            // Gson's message would advise the client to enable lenient parsing.
+            throw new MalformedJsonException("invalid JSON at " + strict.getPath());
+        }
+    }
+
+    private static Reader reader(ByteBuf json) {
+        return new InputStreamReader(new ByteBufInputStream(json.duplicate()), StandardCharsets.UTF_8);
+    }
+
+    /** Returns the first line of the root cause's message, truncated. */
+    private static String reason(Throwable failure) {
+        Throwable root = failure;
+        while (root.getCause() != null) {
+            root = root.getCause();
+        }
+        String text = String.valueOf(root.getMessage()).lines().findFirst().orElse("");
+        return text.substring(0, Math.min(text.length(), MAX_REASON_LENGTH));
+    }
+}
