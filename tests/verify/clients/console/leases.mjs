@@ -17,7 +17,7 @@ const shown = (id) => id.toString(16).padStart(16, '0');
 
 /** Waits for a row that matches a pattern, in which a space stands for any white space or none. */
 const row = (page, name, pattern) =>
-  table(page, name).getByRole('row').filter({ hasText: new RegExp(pattern.replaceAll(' ', '\\s*')) }).waitFor();
+  table(page, name).getByRole('row').filter({ hasText: new RegExp(pattern.replaceAll(' ', '\\s*'), 's') }).waitFor();
 
 browserTest('a_lock_shows_its_holder_and_its_waiters_in_order', async (page) => {
   await page.goto('#/leases');
@@ -29,7 +29,7 @@ browserTest('a_lock_shows_its_holder_and_its_waiters_in_order', async (page) => 
   await attach(`/private/${HTML}/a`, 0xa);
   await attach('/team/not-a-lock/b', 0xc);
 
-  const queue = [0xc, 0xb, 0xa].map((id, index) => `${shown(id)} joined at rev ${index + 2}`);
+  const queue = [0xc, 0xb, 0xa].map((id, index) => `127.0.0.1:.* ${shown(id)} rev ${index + 2}`);
   await row(page, 'locks', `/team/job ${queue.join(' ')}`);
   await page.getByText('2 locks').waitFor();
   await row(page, 'leases', `${shown(0xc)} TTL .* of 2h /team/job/c /team/not-a-lock/b`);
@@ -37,7 +37,7 @@ browserTest('a_lock_shows_its_holder_and_its_waiters_in_order', async (page) => 
   assert.equal(await page.locator('main img').count(), 0);
 
   await call('/v3/lease/revoke', { ID: 0xc });
-  await row(page, 'locks', `/team/job ${shown(0xb)} joined at rev 3 ${shown(0xa)}`);
+  await row(page, 'locks', `/team/job [^/]* holds it since .* ${shown(0xb)} rev 3 .* joined .* ${shown(0xa)}`);
   await page.getByText('3 leases').waitFor();
 
   await page.getByRole('link', { name: '/team/job/a' }).click();
@@ -48,10 +48,33 @@ browserTest('a_lock_shows_its_holder_and_its_waiters_in_order', async (page) => 
   await page.getByText('Expired').waitFor();
 });
 
+browserTest('a_lock_is_held_since_its_last_holder_released_it', async (page) => {
+  const time = async (key) => {
+    const { entries } = await call('/nightjar/v1/history/log', { range: { key: base64(key) } });
+    return new Date(Number(entries[0].time_ms)).toISOString();
+  };
+  await Promise.all([1, 2, 3].map(grant));
+  await attach('/vote/1', 1);
+  await call('/v3/kv/put', { key: base64('/vote/2'), lease: 2, value: base64('node-2') });
+  await attach('/vote/3', 3);
+  await call('/v3/lease/revoke', { ID: 1 });
+  const { header } = await call('/v3/lease/revoke', { ID: 3 });
+  const since = (text, iso) => table(page, 'locks').getByText(text).getByTitle(iso).waitFor();
+
+  await page.goto('#/leases?prefix=/vote/');
+  await row(page, 'locks', '/vote node-2 127.0.0.1:');
+  await since('holds it since', await time('/vote/1'));
+
+  await call('/v3/kv/compaction', { revision: header.revision });
+  await page.reload();
+  await since('joined', await time('/vote/2'));
+  await call('/v3/lease/revoke', { ID: 2 });
+});
+
 browserTest('an_older_key_under_the_name_of_a_lock_is_shown_as_its_holder', async (page) => {
   await attach('/team/b', 0xb);
   await page.goto('#/leases?prefix=/team/');
-  await row(page, 'locks', `/team /team/job/b Other key /team/job/a Other key ${shown(0xb)}`);
+  await row(page, 'locks', `/team .* /team/job/b Other key .* /team/job/a Other key .* ${shown(0xb)}`);
 });
 
 browserTest('thousands_of_leases_are_shown_page_by_page', async (page) => {
@@ -75,7 +98,7 @@ browserTest('thousands_of_leases_are_shown_page_by_page', async (page) => {
   await page.getByLabel('Prefix').fill('/queue/17cf');
   await page.keyboard.press('Enter');
   await page.getByText('1 lease', { exact: true }).waitFor();
-  await row(page, 'locks', `/queue ${shown(0x1000)}`);
+  await row(page, 'locks', `/queue [^/]* ${shown(0x1000)} rev`);
 });
 
 browserTest('a_scan_that_stops_at_its_limit_says_so', async (page) => {
@@ -101,7 +124,7 @@ browserTest('a_user_sees_the_leases_and_locks_that_the_roles_allow', async (page
   await logIn(page, 'ada');
   await page.getByText('Limited by your roles').waitFor();
   await page.getByText('3 leases').waitFor();
-  await row(page, 'locks', `/team/job ${shown(0xb)}`);
+  await row(page, 'locks', `/team/job joined .* ${shown(0xb)} rev 3`);
   await row(page, 'locks', '/queue Your roles do not allow');
   await page.goto('#/leases?id=a');
   await page.getByText('1 lease', { exact: true }).waitFor();

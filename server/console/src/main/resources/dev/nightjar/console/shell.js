@@ -10,6 +10,7 @@ import './dashboard/usage-view.js';
 import './dashboard/watchers-view.js';
 import './keys/keys-view.js';
 import './leases/leases-view.js';
+import './log/log-view.js';
 import './login.js';
 import './standby.js';
 import './watch/watch-view.js';
@@ -27,6 +28,7 @@ import { icon, loadingState } from './widgets.js';
 const VIEWS = [
   { name: 'keys', title: 'Keys', icon: 'key', content: html`<keys-view></keys-view>` },
   { name: 'watch', title: 'Watch', icon: 'pulse', content: html`<watch-view></watch-view>` },
+  { name: 'log', title: 'Log', icon: 'history', content: html`<log-view></log-view>` },
   { name: 'leases', title: 'Leases', icon: 'timer', content: html`<leases-view></leases-view>` },
   { name: 'watchers', title: 'Watchers', icon: 'eye', content: html`<watchers-view></watchers-view>` },
   { name: 'cluster', title: 'Cluster', icon: 'cluster', content: html`<cluster-view></cluster-view>` },

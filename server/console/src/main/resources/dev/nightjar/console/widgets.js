@@ -17,6 +17,7 @@ const ICONS = {
   cluster: svg`<circle cx="8" cy="3.5" r="2"/><circle cx="3.5" cy="12" r="2"/><circle cx="12.5" cy="12" r="2"/>
     <path d="M7 5.3 4.5 10.2M9 5.3l2.5 4.9M5.5 12h5"/>`,
   eye: svg`<path d="M1.5 8S4 3.5 8 3.5 14.5 8 14.5 8 12 12.5 8 12.5 1.5 8 1.5 8z"/><circle cx="8" cy="8" r="2"/>`,
+  history: svg`<path d="M2.2 9.5A6 6 0 1 0 3.4 4.2L2 5.7M2 2.7v3h3M8 5v3.2l2 1.3"/>`,
   key: svg`<circle cx="5" cy="11" r="3"/><path d="m7.2 8.8 6.3-6.3M11 5l2 2"/>`,
   keyboard: svg`<rect x="1.5" y="3.5" width="13" height="9" rx="2"/><path d="M5 10h6M5 6.5h.1M8 6.5h.1M11 6.5h.1"/>`,
   lock: svg`<rect x="3" y="7" width="10" height="7" rx="1.5"/><path d="M5.5 7V4.5a2.5 2.5 0 0 1 5 0V7"/>`,

@@ -14,8 +14,8 @@ import { html, nothing } from '../lib/lit-html.js';
 import { currentRoute, href, keyHref } from '../router.js';
 import { timeToLive } from '../store.js';
 import { View } from '../view.js';
-import { emptyState, errorState, loadingState, warningNotice } from '../widgets.js';
-import { findLease, listLeases, lockPrefix, lockQueue } from './leases.js';
+import { emptyState, errorState, loadingState, revisionAuthor, revisionTime, warningNotice } from '../widgets.js';
+import { describeContender, findLease, listLeases, lockPrefix, lockQueue } from './leases.js';
 
 const POLL_MILLIS = 2000;
 
@@ -41,6 +41,9 @@ class LeasesView extends View {
   /** The details of the visible rows, by lock prefix and by lease ID. */
   #queues;
   #times;
+
+  /** The results of {@link describeContender} for the visible locks, which do not change, by {@link contenderId}. */
+  #contenders = new Map();
 
   /** The earliest times of the next reads. */
   #due;
@@ -88,6 +91,22 @@ class LeasesView extends View {
     } catch (error) {
       this.#times = new Map();
       throw error;
+    }
+    this.update();
+    await this.#describeContenders(signal);
+  }
+
+  async #describeContenders(signal) {
+    const known = this.#contenders;
+    const visible = [...this.#queues].flatMap(([prefix, queue]) =>
+      (queue?.entries ?? []).map((entry, index) => ({ id: contenderId(prefix, entry, index), prefix, entry, index })));
+    this.#contenders = new Map(visible.filter(({ id }) => known.has(id)).map(({ id }) => [id, known.get(id)]));
+    const deadline = performance.now() + POLL_MILLIS;
+    for (const { id, prefix, entry, index } of visible.filter((contender) => !known.has(contender.id))) {
+      this.#contenders.set(id, await describeContender(prefix, entry, index === 0, signal));
+      if (performance.now() > deadline) { // the rest follows the next TTLs
+        break;
+      }
     }
   }
 
@@ -185,7 +204,8 @@ class LeasesView extends View {
       const reason = queue === null ? 'Your roles do not allow reading all keys of this lock.' : 'Released';
       return html`<tr>${name}<td colspan="2" class="muted">${queue === undefined ? '' : reason}</td></tr>`;
     }
-    const [holder, ...waiters] = queue.entries.map((entry) => contender(prefix, entry));
+    const [holder, ...waiters] = queue.entries
+      .map((entry, index) => contender(prefix, entry, this.#contenders.get(contenderId(prefix, entry, index))));
     return html`
       <tr>
         ${name}
@@ -224,12 +244,20 @@ async function readEach(ids, read, signal) {
   return results;
 }
 
+function contenderId(prefix, { key, modRevision }, index) {
+  return `${modRevision} ${index === 0} ${prefix.length} ${key}`;
+}
+
 /** A key that does not belong to the lock also takes a place in its queue, such as that of a lock nested in it. */
-function contender(prefix, { key, lease, createRevision }) {
-  const joined = `joined at rev ${createRevision}`;
-  return lockPrefix(key, lease) === prefix
-    ? html`${leaseLink(lease)} ${keyLink(key, joined, 'muted')}`
-    : html`${keyLink(key, abbreviate(key, 40))} <span class="badge warning" title=${joined}>Other key</span>`;
+function contender(prefix, { key, lease, createRevision }, { author, joined, acquired, value } = {}) {
+  const revision = `joined at rev ${createRevision}`;
+  const time = acquired ? html`holds it since ${revisionTime(acquired)}` : joined && html`joined ${revisionTime(joined)}`;
+  return html`
+    ${value ? html`<div class="bytes">${value}</div>` : ''}
+    <div>${revisionAuthor(author)} <span class="muted">${time}</span></div>
+    ${lockPrefix(key, lease) === prefix
+      ? html`${leaseLink(lease)} ${keyLink(key, `rev ${createRevision}`, 'muted')}`
+      : html`${keyLink(key, abbreviate(key, 40))} <span class="badge warning" title=${revision}>Other key</span>`}`;
 }
 
 function keyLink(key, label, style = 'bytes') {

@@ -11,10 +11,11 @@
  */
 
 import { call, Code } from '../api.js';
-import { fromBase64 } from '../bytes.js';
+import { abbreviate, fromBase64 } from '../bytes.js';
 import { formatId } from '../format.js';
-import { covers, intersect, prefixRange, readableRanges } from '../ranges.js';
-import { listKeys, nextBatchSize, oldestEntries } from '../store.js';
+import { entryAt } from '../log/changes.js';
+import { covers, intersect, keyRange, prefixRange, readableRanges } from '../ranges.js';
+import { currentRevision, get, listKeys, nextBatchSize, oldestEntries } from '../store.js';
 
 /**
  * @typedef {object} Listing
@@ -30,6 +31,8 @@ const MAX_SCANNED_BYTES = 20_000_000;
 
 /** A holder and nine waiters. */
 const MAX_QUEUE_ENTRIES = 10;
+
+const MAX_VALUE_BYTES = 60;
 
 /**
  * Lists the leases that have keys under a prefix. Without a prefix, also lists the others if the user may see them.
@@ -67,6 +70,47 @@ export async function findLease(id, signal) {
  */
 export function lockQueue(prefix, signal) {
   return unlessDenied(oldestEntries(prefixRange(prefix), MAX_QUEUE_ENTRIES, signal));
+}
+
+/**
+ * Returns who has created a key in a lock's queue and when, and for the holder also its value, which in an election names
+ * the leader, and since when it holds the lock. What has been compacted is undefined. This needs a quorum.
+ *
+ * @returns {Promise<{author?: object, joined?: string, acquired?: string, value?: string}>}
+ */
+export async function describeContender(prefix, { key, createRevision }, isHolder, signal) {
+  const { author, time_ms: joined } = await entryAt(keyRange(key), createRevision, signal) ?? {};
+  if (!isHolder) {
+    return { author, joined };
+  }
+  const value = abbreviate((await get(key, {}, signal))?.value ?? '', MAX_VALUE_BYTES);
+  const revision = await acquiredAt(prefix, createRevision, signal);
+  const release = revision > createRevision ? await entryAt(prefixRange(prefix), revision, signal) : undefined;
+  const acquired = revision === createRevision ? joined : release?.type === 'DELETE' && release.time_ms;
+  return { author, joined, acquired: acquired || undefined, value };
+}
+
+/** Finds by bisection the first readable revision at which a key was the oldest, or returns 0 if that was compacted. */
+async function acquiredAt(prefix, createRevision, signal) {
+  const isOldest = async (revision) => {
+    try {
+      const { entries } = await oldestEntries({ ...prefixRange(prefix), revision }, 1, signal);
+      return !(entries[0]?.createRevision < createRevision);
+    } catch (error) {
+      if (error.code === Code.OUT_OF_RANGE) {
+        return undefined;
+      }
+      throw error;
+    }
+  };
+  let before = await isOldest(createRevision);
+  let [low, high] = [createRevision, before ? createRevision : await currentRevision(prefix, signal)];
+  while (high - low > 1n) {
+    const middle = (low + high) / 2n;
+    const result = await isOldest(middle);
+    [low, high, before] = result ? [low, middle, before] : [middle, high, result];
+  }
+  return before === undefined ? 0n : high;
 }
 
 /** @returns {?string} the prefix of the lock, if the key has the form `NAME/LEASE` with its own lease in hex */

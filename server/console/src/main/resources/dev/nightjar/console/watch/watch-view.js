@@ -114,13 +114,15 @@ class WatchView extends View {
   }
 
   #events() {
-    const { rows, revision } = this.#tail;
+    const { rows, revision, prefix } = this.#tail;
     if (rows.length === 0 && this.error) {
       return errorState(this.error);
     }
     if (rows.length === 0) {
       return revision
-        ? emptyState('pulse', 'No changes yet', 'Puts and deletes under this prefix appear here as they happen.')
+        ? emptyState('pulse', 'Waiting for changes', html`
+          Puts and deletes under this prefix appear here from now on.
+          Earlier ones are in <a href=${href('log', { prefix })}>the log</a>.`)
         : loadingState();
     }
     return html`

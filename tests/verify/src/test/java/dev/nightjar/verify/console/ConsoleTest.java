@@ -12,6 +12,7 @@ import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.testkit.ClusterSettings.MemberPorts;
 import dev.nightjar.verify.driver.CertificateFiles;
 import dev.nightjar.verify.driver.FreshServer;
+import dev.nightjar.verify.driver.Installation;
 import dev.nightjar.verify.driver.Ports;
 import dev.nightjar.verify.driver.ServerKind;
 import dev.nightjar.verify.driver.ServerUnderTest;
@@ -50,6 +51,11 @@ class ConsoleTest {
             })
     void browser_tests_pass(String script) throws IOException, InterruptedException {
         run(script);
+    }
+
+    @Test
+    void log_view_tests_pass() throws IOException, InterruptedException {
+        run("log.mjs", Installation.script());
     }
 
     @Test

@@ -1,0 +1,160 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+
+/** @file What one revision has changed, and the command that undoes it. */
+
+import '../keys/value-viewer.js';
+import { Code } from '../api.js';
+import { abbreviate, escapeBytes, fromText } from '../bytes.js';
+import { plural } from '../format.js';
+import { renderDiff } from '../keys/diff.js';
+import { html, nothing } from '../lib/lit-html.js';
+import { keyHref } from '../router.js';
+import { session } from '../session.js';
+import { get } from '../store.js';
+import { View } from '../view.js';
+import { errorNotice, loadingState, warningNotice } from '../widgets.js';
+import { hasChangedAfter } from './changes.js';
+
+const MAX_PREFIX_BYTES = 1000;
+const MAX_COMMANDS = 10;
+
+class RevisionDetail extends View {
+  /** @type {import('./changes.js').Row} set before the element is connected */
+  row;
+
+  /** @type {bigint} the compacted revision, or 0; set before the element is connected */
+  compacted;
+
+  /** The kind of change that the row is limited to, if any; set before the element is connected. */
+  kind;
+
+  #selected;
+  #comparison;
+  #laterChanges = '';
+
+  start() {
+    this.#select(this.row.changes[0]);
+    this.#checkLaterChanges();
+  }
+
+  /** Returns what to revert. Keys that have only the root in common get a command each. An argument has no zero byte. */
+  get #prefixes() {
+    const { commonPrefix, changes, puts, deletes } = this.row;
+    const isSplit = isRoot(commonPrefix) && puts + deletes === changes.length && changes.length <= MAX_COMMANDS;
+    const keys = isSplit ? changes.map(({ key }) => key) : [commonPrefix];
+    return keys.map((key) => key.slice(0, MAX_PREFIX_BYTES).split('\0')[0]);
+  }
+
+  async #checkLaterChanges() {
+    try {
+      for (const prefix of this.#prefixes.filter((candidate) => !isRoot(candidate))) {
+        if (await hasChangedAfter(prefix, this.row.revision, this.signal)) {
+          this.#laterChanges = warningNotice('These keys, or others with their prefix, have changed since. That is undone too.');
+        }
+      }
+    } catch (error) {
+      this.#laterChanges = errorNotice(error);
+    }
+    this.update();
+  }
+
+  async #select(change) {
+    [this.#selected, this.#comparison] = [change, undefined];
+    this.update();
+    const comparison = await this.#compare(change).catch((error) => (error.code === Code.OUT_OF_RANGE
+      ? html`<p class="value muted">The values have been compacted.</p>`
+      : errorNotice(error)));
+    if (change === this.#selected) {
+      this.#comparison = comparison;
+      this.update();
+    }
+  }
+
+  /** A put from before a compaction is listed only if the key still had its value then. */
+  async #compare({ key, version }) {
+    const { revision } = this.row;
+    const valueAt = async (at) => (await get(key, { revision: at }, this.signal))?.value ?? '';
+    const after = version === 0n ? '' : await valueAt(revision > this.compacted ? revision : this.compacted);
+    if (version > 1n && revision <= this.compacted) {
+      return html`<p class="muted">The previous value has been compacted.</p><value-viewer .value=${after}></value-viewer>`;
+    }
+    const before = version === 1n ? '' : await valueAt(revision - 1n);
+    return before === '' && after === '' ? html`<p class="value muted">The value is empty.</p>` : renderDiff(before, after);
+  }
+
+  render() {
+    const { changes, puts, deletes, isTruncated } = this.row;
+    const omitted = puts + deletes - changes.length;
+    const { key } = this.#selected;
+    return html`
+      ${puts + deletes > 1 ? html`
+        <div class="revisions" role="group" aria-label="Keys">
+          ${changes.map((change) => html`
+            <button class="revision" aria-pressed=${change === this.#selected} @click=${() => this.#select(change)}>
+              <span class="bytes">${abbreviate(change.key)}</span>${badge(change)}
+            </button>`)}
+          ${omitted > 0 ? html`<p class="muted">and ${isTruncated ? 'at least ' : ''}${plural(omitted, 'more key')}</p>` : ''}
+        </div>` : ''}
+      <div class="comparison">
+        <p><a class="bytes" href=${keyHref(key) ?? nothing}>${abbreviate(key)}</a> ${badge(this.#selected)}</p>
+        ${this.#comparison ?? loadingState()}
+        <h2>Undo</h2>
+        ${this.#undo()}
+      </div>`;
+  }
+
+  #undo() {
+    const { revision, author } = this.row;
+    if (author?.kind === 'LEASE') {
+      return html`<p class="muted">These keys ended with their lease. Restore one from its history, without a lease.</p>`;
+    }
+    if (revision <= this.compacted) {
+      return html`<p class="muted">The state before this revision has been compacted. Only a backup has it.</p>`;
+    }
+    const prefixes = this.#prefixes;
+    return html`
+      <pre class="value bytes command" tabindex="0">${prefixes.map((prefix) => command(prefix, revision)).join('\n')}</pre>
+      <p class="muted">
+        It returns all keys with this prefix to revision ${`${revision - 1n}`}, and asks first.
+        ${this.kind ? 'The revision may also have changes that the filter hides.' : ''}
+      </p>
+      ${prefixes.some(isRoot) ? warningNotice('This reverts the whole store, locks included. Narrow the prefix first.') : ''}
+      ${this.#laterChanges}`;
+  }
+}
+
+function isRoot(prefix) {
+  return prefix === '' || prefix === '/';
+}
+
+function command(prefix, revision) {
+  const words = [
+    `--endpoints=${location.origin}`,
+    ...(session.user ? [`--user=${fromText(session.user)}`] : []),
+    `--to=${revision - 1n}`,
+    ...(prefix.startsWith('-') ? ['--'] : []),
+    prefix,
+  ];
+  return `nightjar ctl revert ${words.map(quote).join(' ')}`;
+}
+
+function badge({ version }) {
+  if (version > 1n) {
+    return '';
+  }
+  return version === 1n ? html`<span class="badge ok">Created</span>` : html`<span class="badge danger">Deleted</span>`;
+}
+
+/** Quotes a byte string for a shell. Bytes that cannot be displayed need bash or zsh. */
+function quote(bytes) {
+  if (/^[\w./:,@+-][\w./:,@+=-]*$/.test(bytes)) {
+    return bytes;
+  }
+  const text = escapeBytes(bytes);
+  return text.includes('\\') ? `$'${text.replaceAll("'", '\\x27')}'` : `'${text.replaceAll("'", "'\\''")}'`;
+}
+
+customElements.define('revision-detail', RevisionDetail);
