@@ -44,6 +44,12 @@ find_temporary_directory() {
   return 1
 }
 
+# A terminal is not enough. Tools that start `etcd` parse its log through one, and a container's log is collected even if it has
+# one. The server is then the first process, or runs in our image, which sets the variable.
+is_read_by_a_person() {
+  [ -t 2 ] && [ "${0##*/}" != etcd ] && [ $$ -ne 1 ] && [ -z "${NIGHTJAR_SWAP_CHECK:-}" ]
+}
+
 is_java_25() {
   [ -r "${java%/bin/*}/release" ] || return 1
   while IFS= read -r property; do
@@ -85,6 +91,7 @@ exec_server() {
   if [ -e "$server_aot_cache" ]; then set -- "-XX:AOTCache=$server_aot_cache" "$@"; fi
   if is_java_25; then set -- -XX:-IgnoreUnrecognizedVMOptions "$@"; fi # reports a misspelled option
   if find_temporary_directory; then set -- "-Djava.io.tmpdir=$temporary" "$@"; fi
+  if is_read_by_a_person; then set -- -Dnightjar.terminal=true "$@"; fi
   keep_etcd_name
   exec "$java" "@$options/common.options" "@$options/server.options" "$@"
 }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.common;
 
+import java.math.BigDecimal;
 import java.time.Duration;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -16,6 +17,7 @@ public final class GoDuration {
     private static final Pattern DURATION =
             Pattern.compile("[+-]?(?:(?:\\d+\\.?\\d*|\\.\\d+)(?:ns|us|µs|μs|ms|s|m|h))+");
     private static final Pattern COMPONENT = Pattern.compile("(\\d+\\.?\\d*|\\.\\d+)(ns|us|µs|μs|ms|s|m|h)");
+    private static final Pattern DAYS = Pattern.compile("(\\d+\\.?\\d*|\\.\\d+)d(?!\\p{L})");
 
     private static final long MICRO = 1_000L;
     private static final long MILLI = 1_000_000L;
@@ -49,6 +51,15 @@ public final class GoDuration {
             throw new IllegalArgumentException(describeParseError(text), e);
         }
         return Duration.ofNanos(text.startsWith("-") ? -nanos : nanos);
+    }
+
+    /** Like {@link #parse}, with the unit {@code d} for 24 hours, which Go lacks. */
+    public static Duration parseWithDays(String text) {
+        return parse(DAYS.matcher(text)
+                .replaceAll(days -> new BigDecimal(days.group(1))
+                                .multiply(BigDecimal.valueOf(24))
+                                .toPlainString()
+                        + "h"));
     }
 
     /** Returns the error text of Go's {@code time.ParseDuration} for input that {@link #parse} rejects. */

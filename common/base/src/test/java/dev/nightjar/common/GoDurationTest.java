@@ -91,6 +91,13 @@ class GoDurationTest {
     }
 
     @Test
+    void days_are_accepted_where_asked_for() {
+        assertThat(GoDuration.parseWithDays("7d")).hasDays(7);
+        assertThat(GoDuration.parseWithDays("1.5d30m")).hasMinutes(36 * 60 + 30);
+        assertThatThrownBy(() -> GoDuration.parseWithDays("7days")).hasMessageContaining("unknown unit \"days\"");
+    }
+
+    @Test
     void format_and_parse_round_trip() {
         long seed = Long.getLong("nightjar.seed", 1);
         Random random = new Random(seed);

@@ -158,11 +158,11 @@ public final class Main {
                 yield EXIT_USAGE;
             }
             case StartRequest.Invalid invalid -> {
-                logEarly(invalid.notices());
+                logEarly(invalid.notices(), arguments, environment);
                 yield EXIT_FAILURE;
             }
             case StartRequest.Panic panic -> {
-                logEarly(panic.notices());
+                logEarly(panic.notices(), arguments, environment);
                 err.println("panic: " + panic.message());
                 yield EXIT_USAGE;
             }
@@ -174,7 +174,7 @@ public final class Main {
             try {
                 Logging.startForCommand(ArchiveUrl.class.getPackageName()); // its warnings say why a command waits
             } catch (IOException e) {
-                reportLogFailure(e);
+                reportLogFailure(e, LogFormat.TERMINAL);
                 return EXIT_FAILURE;
             }
         }
@@ -201,9 +201,11 @@ public final class Main {
     }
 
     /** Logs to standard error when the logging configuration is not available. */
-    private void logEarly(List<StartRequest.Notice> notices) {
-        if (!notices.isEmpty()
-                && startLogging(new ServerConfig.Log(LogLevel.INFO, LogFormat.JSON, List.of("stderr"), null))) {
+    private void logEarly(List<StartRequest.Notice> notices, List<String> arguments, Map<String, String> environment) {
+        boolean explicit = arguments.stream().anyMatch(argument -> argument.matches("--?log-format(=.*)?"))
+                || environment.keySet().stream().anyMatch(name -> name.matches("(ETCD|NIGHTJAR)_LOG_FORMAT"));
+        LogFormat format = explicit ? LogFormat.JSON : LogFormat.TERMINAL;
+        if (!notices.isEmpty() && startLogging(new ServerConfig.Log(LogLevel.INFO, format, List.of("stderr"), null))) {
             notices.forEach(Main::log);
         }
     }
@@ -212,7 +214,7 @@ public final class Main {
         try {
             Logging.start(config);
         } catch (IOException e) {
-            reportLogFailure(e);
+            reportLogFailure(e, config.format());
             return false;
         }
         Logger log = LoggerFactory.getLogger(Main.class);
@@ -224,9 +226,9 @@ public final class Main {
     }
 
     /** Reports on standard error, in the usual log format, that the configured output cannot be opened. */
-    private void reportLogFailure(IOException failure) {
+    private void reportLogFailure(IOException failure, LogFormat format) {
         try {
-            Logging.startOnStderr(LogLevel.INFO, LogFormat.JSON);
+            Logging.startOnStderr(LogLevel.INFO, format);
             LoggerFactory.getLogger(Main.class)
                     .atWarn()
                     .addKeyValue("error", failure.getMessage())

@@ -108,6 +108,8 @@ final class RootCommand extends Subcommand {
     private static Map<String, String> hints() {
         Map<String, String> hints = new HashMap<>();
         CLIENT_COMMANDS.forEach(name -> hints.put("nightjar " + name, "Did you mean 'nightjar ctl " + name + "'?"));
+        hints.put("nightjar undo", "Did you mean 'nightjar ctl revert'?");
+        hints.put("nightjar history", "Did you mean 'nightjar ctl log'?");
         hints.put("nightjar --endpoints", "That is a flag of the client: 'nightjar ctl --endpoints=...'.");
         hints.put("nightjar gateway", NO_PROXY);
         hints.put("nightjar grpc-proxy", NO_PROXY);

@@ -13,8 +13,10 @@ import dev.nightjar.server.StartupException;
 import dev.nightjar.server.config.CommandLine;
 import dev.nightjar.server.config.ConfigException;
 import dev.nightjar.server.config.InitialCluster;
+import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig;
 import dev.nightjar.server.config.ServerUrl;
+import dev.nightjar.server.config.Version;
 import dev.nightjar.server.node.datadir.EtcdImport;
 import dev.nightjar.server.node.datadir.Identity;
 import dev.nightjar.server.node.datadir.MemberRemovedException;
@@ -36,6 +38,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.helpers.NOPLogger;
 
 /**
  * Starts and stops the server of this process, and logs its lifecycle with etcd's messages. {@link #start} runs on the
@@ -116,6 +119,11 @@ final class ServerProcess {
 
     private final Launcher launcher;
     private final ServerConfig config;
+    private final boolean terminal;
+
+    /** For the lines that repeat the configuration in etcd's words, which a terminal gets only as a summary. */
+    private final Logger details;
+
     private final IntConsumer exit;
     private final Consumer<Signals.StopSignal> exitBySignal;
     private final AtomicReference<@Nullable RunningServer> running = new AtomicReference<>();
@@ -124,23 +132,32 @@ final class ServerProcess {
     ServerProcess(Launcher launcher, ServerConfig config, IntConsumer exit, Consumer<Signals.StopSignal> exitBySignal) {
         this.launcher = launcher;
         this.config = config;
+        terminal = Logging.formatOf(config.log()) == ServerConfig.LogFormat.TERMINAL;
+        details = terminal && config.log().level() != LogLevel.DEBUG ? NOPLogger.NOP_LOGGER : LOG;
         this.exit = exit;
         this.exitBySignal = exitBySignal;
     }
 
     /** Starts the server. Logs the reason and returns false if that fails. */
     boolean start(List<String> arguments) {
-        LOG.atInfo()
+        details.atInfo()
                 .addKeyValue("args", withProgramName(CommandLine.redactSecrets(arguments)))
                 .log("Running: ");
         boolean initialized = logDataDirectory();
-        LOG.atInfo()
+        details.atInfo()
                 .addKeyValue("listen-peer-urls", toStrings(config.peer().listenUrls()))
                 .log("configuring peer listeners");
-        LOG.atInfo()
+        details.atInfo()
                 .addKeyValue("listen-client-urls", toStrings(config.client().listenUrls()))
                 .log("configuring client listeners");
-        StartupConfigLog.write(LOG.atInfo(), config, initialized);
+        StartupConfigLog.write(details.atInfo(), config, initialized);
+        if (terminal) {
+            LOG.info(
+                    "starting Nightjar {} with {} in {}",
+                    Version.NIGHTJAR,
+                    initialized ? "the data" : "new data",
+                    config.member().dataDir().toAbsolutePath());
+        }
         try {
             RunningServer server = launcher.start(config);
             running.set(server);
@@ -205,7 +222,7 @@ final class ServerProcess {
     }
 
     private void logShutdown(String message) {
-        LOG.atInfo()
+        details.atInfo()
                 .addKeyValue("name", config.member().name())
                 .addKeyValue("data-dir", config.member().dataDir())
                 .addKeyValue("advertise-peer-urls", toStrings(config.peer().advertiseUrls()))
@@ -216,7 +233,7 @@ final class ServerProcess {
     private boolean logDataDirectory() {
         Path directory = config.member().dataDir();
         boolean initialized = Identity.existsIn(directory);
-        LOG.atInfo()
+        details.atInfo()
                 .addKeyValue("name", config.member().name())
                 .addKeyValue("data-dir", directory)
                 .addKeyValue("dir-type", initialized ? "member" : "empty")
@@ -226,10 +243,10 @@ final class ServerProcess {
 
     private void logReady(RunningServer server) {
         // Scripts connect as soon as they see this line, so it is logged only once the client ports are open.
-        LOG.atInfo()
+        details.atInfo()
                 .addKeyValue("local-member-id", server.memberId())
                 .log("published local member to cluster through raft");
-        LOG.atInfo()
+        details.atInfo()
                 .addKeyValue("local-member-id", server.memberId())
                 .addKeyValue(
                         "initial-advertise-peer-urls", toStrings(config.peer().advertiseUrls()))
@@ -239,23 +256,26 @@ final class ServerProcess {
                 .addKeyValue("listen-metrics-urls", toStrings(server.metricsUrls()))
                 .log("now serving peer/client/metrics");
         for (ServerUrl url : server.metricsUrls()) {
-            LOG.atInfo().addKeyValue("address", url.toString()).log("serving metrics");
+            details.atInfo().addKeyValue("address", url.toString()).log("serving metrics");
         }
         for (ServerUrl url : server.peerUrls()) {
-            LOG.atInfo().addKeyValue("address", url.address()).log("serving peer traffic");
+            details.atInfo().addKeyValue("address", url.address()).log("serving peer traffic");
         }
         logServing(server.httpUrls(), "http");
         logServing(server.clientUrls(), server.httpUrls().isEmpty() ? "grpc+http" : "grpc");
         String console = ConsoleUrl.of(config, server.clientUrls(), server.httpUrls());
+        if (terminal) {
+            LOG.info("ready to serve client requests on {}", ServerUrl.join(server.clientUrls()));
+        }
         if (console != null) {
             LOG.atInfo().addKeyValue("url", console).log("serving the console");
         }
     }
 
-    private static void logServing(List<ServerUrl> urls, String traffic) {
+    private void logServing(List<ServerUrl> urls, String traffic) {
         for (ServerUrl url : urls) {
-            LOG.info("ready to serve client requests");
-            LOG.atInfo()
+            details.info("ready to serve client requests");
+            details.atInfo()
                     .addKeyValue("traffic", traffic)
                     .addKeyValue("address", url.address())
                     .log(

@@ -9,23 +9,27 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.spi.IThrowableProxy;
 import ch.qos.logback.classic.spi.ThrowableProxyUtil;
 import ch.qos.logback.core.encoder.EncoderBase;
+import dev.nightjar.common.GoDuration;
 import dev.nightjar.server.config.LogLevel;
 import dev.nightjar.server.config.ServerConfig.LogFormat;
 import dev.nightjar.server.logging.JsonValues;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.time.Instant;
+import java.time.OffsetDateTime;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.TimeZone;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Marker;
 import org.slf4j.event.KeyValuePair;
 
 /**
- * Encodes a log event as one line in etcd's JSON or console format. Thread-safe, but must run on the thread that
+ * Encodes a log event as one line in etcd's JSON or console format, or for a terminal. Thread-safe, but must run on the thread that
  * logged, because it reads the caller from the stack.
  *
  * <p>JSON: {@code {"level":…,"ts":…,"caller":…,"msg":…, fields…, "error":…, "stacktrace":…}}. The fields are the
@@ -39,6 +43,8 @@ final class LineEncoder extends EncoderBase<ILoggingEvent> {
 
     private static final DateTimeFormatter TIME =
             DateTimeFormatter.ofPattern("yyyy-MM-dd'T'HH:mm:ss.SSSSSSXX", Locale.ROOT);
+
+    private static final DateTimeFormatter TIME_OF_DAY = DateTimeFormatter.ofPattern("HH:mm:ss", Locale.ROOT);
 
     private final LogFormat format;
     /** A {@link TimeZone}, because loading a {@link java.time.ZoneId} searches the class path for providers. */
@@ -62,6 +68,7 @@ final class LineEncoder extends EncoderBase<ILoggingEvent> {
         switch (format) {
             case JSON -> appendJson(line, event);
             case CONSOLE -> appendConsole(line, event);
+            case TERMINAL -> appendPlain(line, event);
         }
         return line.append('\n').toString().getBytes(StandardCharsets.UTF_8);
     }
@@ -91,14 +98,42 @@ final class LineEncoder extends EncoderBase<ILoggingEvent> {
         }
     }
 
+    /** Appends {@code 10:20:30 warn: message key=value}, followed by the lines of a stack trace. */
+    private void appendPlain(StringBuilder line, ILoggingEvent event) {
+        line.append(TIME_OF_DAY.format(localTime(event.getInstant()))).append(' ');
+        if (level(event) != LogLevel.INFO) {
+            line.append(level(event).text()).append(": ");
+        }
+        line.append(printable(message(event)));
+        forEachField(event, (key, value) -> {
+            String text = value instanceof Duration duration ? GoDuration.format(duration) : String.valueOf(value);
+            if (key.equals("stacktrace")) {
+                text.lines().forEach(frame -> line.append('\n').append(printable(frame.replace("\t", "    "))));
+            } else {
+                String quote = text.isEmpty() || text.contains(" ") ? "\"" : "";
+                line.append(' ').append(key).append('=').append(quote + printable(text) + quote);
+            }
+        });
+    }
+
+    /** A client's text must not control the terminal. */
+    private static String printable(String text) {
+        return text.replace("\n", "\\n").replaceAll("\\p{Cc}", "?");
+    }
+
     /** Returns the fields as members of a JSON object, without the braces. */
     private String fields(ILoggingEvent event) {
         StringBuilder out = new StringBuilder();
+        forEachField(event, (key, value) -> appendField(out, key, value));
+        return out.toString();
+    }
+
+    private static void forEachField(ILoggingEvent event, BiConsumer<String, @Nullable Object> action) {
         boolean error = false;
         List<KeyValuePair> pairs = event.getKeyValuePairs();
         if (pairs != null) {
             for (KeyValuePair pair : pairs) {
-                appendField(out, pair.key, truncate(pair.value));
+                action.accept(pair.key, truncate(pair.value));
                 error |= pair.key.equals("error");
             }
         }
@@ -106,13 +141,12 @@ final class LineEncoder extends EncoderBase<ILoggingEvent> {
         if (thrown != null) {
             if (!error) {
                 String text = thrown.getMessage();
-                appendField(out, "error", text == null || text.isEmpty() ? thrown.getClassName() : text);
+                action.accept("error", text == null || text.isEmpty() ? thrown.getClassName() : text);
             }
             if (event.getLevel().isGreaterOrEqual(Level.ERROR)) {
-                appendField(out, "stacktrace", ThrowableProxyUtil.asString(thrown));
+                action.accept("stacktrace", ThrowableProxyUtil.asString(thrown));
             }
         }
-        return out.toString();
     }
 
     private static @Nullable Object truncate(@Nullable Object value) {
@@ -193,7 +227,11 @@ final class LineEncoder extends EncoderBase<ILoggingEvent> {
 
     /** Formats a time as {@code 2026-01-31T10:20:30.123456Z}, or with an offset such as {@code +0100}. */
     String formatTime(Instant time) {
-        return TIME.format(time.atOffset(ZoneOffset.ofTotalSeconds(zone.getOffset(time.toEpochMilli()) / 1000)));
+        return TIME.format(localTime(time));
+    }
+
+    private OffsetDateTime localTime(Instant time) {
+        return time.atOffset(ZoneOffset.ofTotalSeconds(zone.getOffset(time.toEpochMilli()) / 1000));
     }
 
     @Override

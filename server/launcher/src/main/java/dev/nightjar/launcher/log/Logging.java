@@ -83,6 +83,15 @@ public final class Logging {
                 }));
     }
 
+    /** Returns the format that {@link #start} uses. Only the start script knows whether a person reads standard error. */
+    public static ServerConfig.LogFormat formatOf(ServerConfig.Log config) {
+        boolean terminal =
+                Boolean.getBoolean("nightjar.terminal") && config.outputs().equals(List.of("stderr"));
+        return config.format() == ServerConfig.LogFormat.TERMINAL && !terminal
+                ? ServerConfig.LogFormat.JSON
+                : config.format();
+    }
+
     /** Applies the configuration to the whole process, including {@code java.util.logging}. */
     public static void start(ServerConfig.Log config) throws IOException {
         System.setProperty("slf4j.provider", LogProvider.class.getName());
@@ -136,6 +145,11 @@ public final class Logging {
         // These log the credentials and signatures of S3 requests. The backup reports its failures itself.
         context.getLogger("software.amazon.awssdk").setLevel(Level.OFF);
         context.getLogger("sun.net.www").setLevel(Level.OFF);
+        if (formatOf(config) == ServerConfig.LogFormat.TERMINAL && config.level() == LogLevel.INFO) {
+            // Their routine lines repeat what the summary of the start says.
+            context.getLogger("dev.nightjar.server.node.datadir.NodeFiles").setLevel(Level.WARN);
+            context.getLogger("dev.nightjar.server.rpc.admin.HealthService").setLevel(Level.WARN);
+        }
         for (String output : config.outputs()) {
             root.addAppender(appender(context, config, output));
         }
@@ -145,7 +159,7 @@ public final class Logging {
             LoggerContext context, ServerConfig.Log config, String output) throws IOException {
         LogOutput stream = open(output, config.rotation());
         LineEncoder encoder =
-                new LineEncoder(config.format(), TimeZone.getDefault(), output.equals(ServerConfig.Log.JOURNAL));
+                new LineEncoder(formatOf(config), TimeZone.getDefault(), output.equals(ServerConfig.Log.JOURNAL));
         encoder.setContext(context);
         encoder.start();
         LogSampler sampler = new LogSampler(config.level());

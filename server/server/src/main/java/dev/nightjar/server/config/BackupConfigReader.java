@@ -65,14 +65,11 @@ final class BackupConfigReader {
 
     private Duration retention() throws ConfigException {
         String text = flags.get(Flags.BACKUP_RETENTION);
-        if (text.matches("\\d{1,5}d")) {
-            return Duration.ofDays(Integer.parseInt(text, 0, text.length() - 1, 10));
-        }
         try {
-            return GoDuration.parse(text);
+            return GoDuration.parseWithDays(text);
         } catch (IllegalArgumentException e) {
             throw new ConfigException(
-                    "--backup-retention must be whole days (7d) or a duration (168h) (set to \"" + text + "\")", e);
+                    "--backup-retention must be a duration such as 7d or 36h (set to \"" + text + "\")", e);
         }
     }
 

@@ -390,7 +390,8 @@ final class ConfigReader {
         }
         long nanos;
         try {
-            nanos = GoDuration.parse(text).toNanos();
+            nanos = (mode == CompactionMode.PERIODIC ? GoDuration.parseWithDays(text) : GoDuration.parse(text))
+                    .toNanos();
         } catch (IllegalArgumentException e) {
             throw new ConfigException("error parsing CompactionRetention: " + e.getMessage());
         }
@@ -431,7 +432,9 @@ final class ConfigReader {
         ServerConfig.Rotation rotation = flags.get(Flags.ENABLE_LOG_ROTATION) ? logRotation(outputs) : null;
         return new ServerConfig.Log(
                 LogLevel.parse(flags.get(Flags.LOG_LEVEL)),
-                logFormat(flags.get(Flags.LOG_FORMAT)),
+                flags.isSet(Flags.LOG_FORMAT)
+                        ? logFormat(flags.get(Flags.LOG_FORMAT))
+                        : ServerConfig.LogFormat.TERMINAL,
                 outputs,
                 rotation,
                 auditFile(outputs));

@@ -141,7 +141,7 @@ final class FlagType<T> {
 
     private static Duration parseDuration(String text) throws ConfigException {
         try {
-            return GoDuration.parse(text);
+            return GoDuration.parseWithDays(text);
         } catch (IllegalArgumentException e) {
             throw new ConfigException("parse error");
         }

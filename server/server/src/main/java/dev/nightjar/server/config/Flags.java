@@ -221,9 +221,10 @@ final class Flags {
     static final Flag<String> AUTO_COMPACTION_MODE = define(COMPACTION, "auto-compaction-mode", STRING, "periodic")
             .help("Unit of --auto-compaction-retention: 'periodic' for time, 'revision' for revisions.");
     static final Flag<String> AUTO_COMPACTION_RETENTION = define(COMPACTION, "auto-compaction-retention", STRING, "0")
-            .help("History to retain. In periodic mode, a duration or a number of hours; compaction runs hourly,"
-                    + " or once per retention period if that is shorter. In revision mode, a number of revisions;"
-                    + " compaction runs every five minutes. 0 disables automatic compaction.");
+            .help(
+                    "History to retain. In periodic mode, a duration such as 7d, or a number of hours; compaction runs hourly,"
+                            + " or once per retention period if that is shorter. In revision mode, a number of revisions;"
+                            + " compaction runs every five minutes. 0 disables automatic compaction.");
     static final Flag<Long> COMPACTION_BATCH_LIMIT = define(COMPACTION, "compaction-batch-limit", INT64, "0")
             .help("Maximum number of records removed in one compaction batch. 0 means 1000.");
     static final Flag<Duration> COMPACTION_SLEEP_INTERVAL = define(
@@ -240,7 +241,7 @@ final class Flags {
             .help("Interval between bases (full backups). A new base is also taken when the changes outgrow the last"
                     + " one, and at least once per retention period.");
     static final Flag<String> BACKUP_RETENTION = define(BACKUP, "backup-retention", STRING, "7d")
-            .help("How far back a restore must remain possible, as whole days (7d) or a duration (168h).");
+            .help("How far back a restore must remain possible, as a duration.");
     static final Flag<String> BACKUP_KEY_FILE = define(BACKUP, "backup-key-file", STRING, "")
             .help("File with the key that encrypts the archive. A restore needs the same key.");
     static final Flag<List<String>> BACKUP_OLD_KEY_FILES = define(BACKUP, "backup-old-key-files", LIST, "")
@@ -424,8 +425,8 @@ final class Flags {
             define(LOGGING, "logger", STRING, "zap").help("Only 'zap' is accepted, as in etcd.");
     static final Flag<String> LOG_LEVEL = define(LOGGING, "log-level", STRING, "info")
             .help("Minimum log level: debug, info, warn, error, panic or fatal.");
-    static final Flag<String> LOG_FORMAT =
-            define(LOGGING, "log-format", STRING, "json").help("Log format: json or console.");
+    static final Flag<String> LOG_FORMAT = define(LOGGING, "log-format", STRING, "json")
+            .help("Log format: json or console. If it is not set, a terminal gets plain lines instead.");
     static final Flag<List<String>> LOG_OUTPUTS = define(LOGGING, "log-outputs", SORTED_SET, "default")
             .help("Comma-separated log targets: stderr, stdout or file paths; or systemd/journal alone. 'default'"
                     + " means stderr.");

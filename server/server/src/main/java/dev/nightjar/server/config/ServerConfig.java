@@ -249,7 +249,9 @@ public record ServerConfig(
     /** The encoding of log lines. */
     public enum LogFormat {
         JSON,
-        CONSOLE
+        CONSOLE,
+        /** Lines for a person. The default, which the launcher replaces with JSON unless the log goes to a terminal. */
+        TERMINAL
     }
 
     /**

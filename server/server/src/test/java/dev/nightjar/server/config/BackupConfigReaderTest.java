@@ -90,7 +90,7 @@ class BackupConfigReaderTest {
             --backup-interval=99ms                                  | at least 100ms (set to 99ms)
             --backup-base-interval=0                                | --backup-base-interval must be >0
             --backup-retention=0d                                   | --backup-retention must be >0
-            --backup-retention=7                                    | whole days (7d) or a duration
+            --backup-retention=7                                    | a duration such as 7d
             --backup-restore=always --read-replica                  | combined with --read-replica
             --backup-restore=always --initial-cluster-state=existing | combined with --initial-cluster-state=existing
             --backup-restore=if-exists --discovery-srv=example.com  | combined with discovery

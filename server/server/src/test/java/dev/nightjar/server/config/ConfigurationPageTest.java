@@ -77,7 +77,7 @@ class ConfigurationPageTest {
 
             The server exits with code 2 if a flag is unknown or cannot be parsed, and with code 1 if the settings are invalid.
 
-            A *duration* uses Go syntax, such as `300ms`, `1.5h` or `2h45m`. A *URL list* is comma-separated; each URL is
+            A *duration* uses Go syntax or days, such as `300ms`, `2h45m` or `7d`. A *URL list* is comma-separated; each URL is
             `http://host:port` or `unix://path`, or `https://host:port` or `unixs://path` for TLS. A port that is listed with both
             `http` and `https` accepts both.
             """);

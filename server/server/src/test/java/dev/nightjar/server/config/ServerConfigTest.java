@@ -49,7 +49,8 @@ class ServerConfigTest {
                         Duration.ofSeconds(5), Duration.ofHours(2), Duration.ofSeconds(20), 4_294_967_295L, 0, true));
         assertThat(config.client().auth()).isEqualTo(new ServerConfig.Auth("simple", Duration.ofMinutes(5), 10, null));
         assertThat(config.log())
-                .isEqualTo(new ServerConfig.Log(LogLevel.INFO, ServerConfig.LogFormat.JSON, List.of("stderr"), null));
+                .isEqualTo(
+                        new ServerConfig.Log(LogLevel.INFO, ServerConfig.LogFormat.TERMINAL, List.of("stderr"), null));
     }
 
     @Test
@@ -76,6 +77,7 @@ class ServerConfigTest {
     @ParameterizedTest
     @CsvSource({
         "periodic, '', 0",
+        "periodic, 7d, 604800000000000",
         "periodic, 0, 0",
         "periodic, 0h, 0",
         "periodic, 5, 18000000000000",
@@ -141,8 +143,8 @@ class ServerConfigTest {
                 "auto-compaction-mode=foo; unknown auto-compaction-mode \"foo\"",
                 "auto-compaction-mode=; undefined auto-compaction-mode",
                 "auto-compaction-retention=x; error parsing CompactionRetention: time: invalid duration \"x\"",
-                "auto-compaction-retention=1d;"
-                        + "error parsing CompactionRetention: time: unknown unit \"d\" in duration \"1d\"",
+                "auto-compaction-retention=1w;"
+                        + "error parsing CompactionRetention: time: unknown unit \"w\" in duration \"1w\"",
                 "auto-compaction-retention=-1;"
                         + "error parsing CompactionRetention: time: missing unit in duration \"-1\"",
                 "auto-compaction-retention=1.5;"

@@ -30,12 +30,14 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Verifies that all process output consists of JSON log lines, so that tools can parse it. The servers run on a
- * terminal, where loggers often switch to colored output.
+ * terminal, where loggers often switch to colored output, and Nightjar does not write JSON unless it is asked to.
  */
 @OnEveryServer(ClusterSize.ONE)
 @Tag("operations")
 class JsonLogFormatTest {
     private static final String TIMESTAMP_PATTERN = "\\d{4}-\\d\\d-\\d\\dT\\d\\d:\\d\\d:\\d\\d\\.\\d{6}(Z|[+-]\\d{4})";
+
+    private static final String JSON = "--log-format=json";
 
     private final ServerKind kind;
     private Path directory;
@@ -74,7 +76,8 @@ class JsonLogFormatTest {
 
     @Test
     void debug_output_from_start_to_shutdown_is_json_without_errors() throws IOException {
-        try (ServerUnderTest server = kind.newServer(directory, List.of("--log-level=debug", "--bcrypt-cost=4"))) {
+        try (ServerUnderTest server =
+                kind.newServer(directory, List.of(JSON, "--log-level=debug", "--bcrypt-cost=4"))) {
             server.startOnTerminal();
             try (ApiClient api = new ApiClient(server.endpoint())) {
                 var _ = api.put("a", "1");
@@ -98,7 +101,7 @@ class JsonLogFormatTest {
     @Test
     void startup_failure_is_logged_as_json() {
         try (ServerUnderTest first = kind.newServer(directory.resolve("first"), List.of());
-                ServerUnderTest second = kind.newServer(directory.resolve("second"), List.of())) {
+                ServerUnderTest second = kind.newServer(directory.resolve("second"), List.of(JSON))) {
             first.start();
             second.collideWith(first, Collision.CLIENT_PORT);
             second.launchOnTerminal();
@@ -110,7 +113,7 @@ class JsonLogFormatTest {
 
     @Test
     void failure_to_open_the_log_output_is_logged_as_json() {
-        try (ServerUnderTest server = kind.newServer(directory, List.of("--log-outputs=/none/such"))) {
+        try (ServerUnderTest server = kind.newServer(directory, List.of(JSON, "--log-outputs=/none/such"))) {
             server.launchOnTerminal();
             assertThat(server.awaitExit(Duration.ofMinutes(1))).isEqualTo(1);
             assertJsonLogLines(server.output().lines());

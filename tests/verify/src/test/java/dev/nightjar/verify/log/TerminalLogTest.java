@@ -1,0 +1,61 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.verify.log;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.nightjar.verify.driver.Commands;
+import dev.nightjar.verify.driver.Installation;
+import dev.nightjar.verify.driver.ServerUnderTest;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Tests that a person at a terminal gets plain lines, and everybody else JSON. */
+@Tag("operations")
+class TerminalLogTest {
+    @TempDir
+    Path directory;
+
+    @Test
+    void start_is_a_few_plain_lines() {
+        try (ServerUnderTest server = Installation.newServer(directory, List.of())) {
+            server.startOnTerminal();
+            server.output().await("/console/", ServerUnderTest.START_TIMEOUT);
+
+            assertThat(server.output().lines())
+                    .allMatch(line -> line.matches("\\d\\d:\\d\\d:\\d\\d [^{]*"))
+                    .filteredOn(line -> !line.contains(" warn: "))
+                    .hasSizeLessThan(6)
+                    .anyMatch(line -> line.contains(server.dataDirectory().toString()))
+                    .anyMatch(line -> line.contains("requests on http://" + server.endpoint()));
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = ';', textBlock = """
+            bin/nightjar --election-timeout=1                          ; false
+            bin/nightjar --election-timeout=1 2>&1 | cat               ; true
+            bin/nightjar --election-timeout=1 --log-format=json        ; true
+            bin/etcd --election-timeout=1                              ; true
+            NIGHTJAR_SWAP_CHECK=false bin/nightjar --election-timeout=1; true
+            """)
+    void format_depends_on_who_reads(String command, boolean json) {
+        String script = command.replace("bin/", Installation.home() + "/bin/");
+        Commands.Result result = Commands.tryRun(
+                directory,
+                ServerUnderTest.START_TIMEOUT,
+                List.of("script", "--quiet", "--command", script, "/dev/null"),
+                Map.of());
+
+        assertThat(result.output()).contains("election-timeout");
+        assertThat(result.output().startsWith("{")).as("%s", result).isEqualTo(json);
+    }
+}
