@@ -39,10 +39,13 @@ import dev.nightjar.ctl.command.mirror.MakeMirrorCommand;
 import dev.nightjar.ctl.command.watch.SubscribeCommand;
 import dev.nightjar.ctl.command.watch.WatchCommand;
 import dev.nightjar.ctl.command.watch.WatchersCommand;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BiConsumer;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -95,20 +98,6 @@ final class RootCommand extends CommandGroup {
     /** Arguments that need all subcommands. */
     private static final Set<String> LISTING_ARGUMENTS = Set.of("-h", "--help", "help", "completion");
 
-    /** Hints for what {@code nightjar} provides, and what {@code etcdctl} did before 3.6. */
-    private static final Map<String, String> HINTS = Map.of(
-            "nightjar ctl snapshot status",
-                    "Use 'nightjar snapshot status', which works on a file and needs no server.",
-            "nightjar ctl snapshot restore",
-                    "Use 'nightjar snapshot restore', which works on a file and needs no server.",
-            "nightjar ctl store", "Did you mean 'nightjar store'?",
-            "nightjar ctl dev-cluster", "Did you mean 'nightjar dev-cluster'?",
-            "nightjar ctl defrag --data-dir", "Only a running server can be defragmented; select it with --endpoints.",
-            "nightjar ctl set", "Did you mean 'put'?",
-            "nightjar ctl rm", "Did you mean 'del'?",
-            "nightjar ctl ls", "To list keys, use 'nightjar ctl get --prefix --keys-only PREFIX'.",
-            "nightjar ctl cluster-health", "Did you mean 'endpoint health --cluster'?");
-
     @Mixin(name = CommandContext.MIXIN_NAME)
     @SuppressWarnings("UnusedVariable") // Subcommands obtain it through picocli.
     private final CommandContext context;
@@ -127,6 +116,27 @@ final class RootCommand extends CommandGroup {
 
     private RootCommand(CommandContext context) {
         this.context = context;
+    }
+
+    /** Returns hints for what {@code nightjar} provides, what {@code etcdctl} once did, and other tools' words. */
+    private static Map<String, String> hints() {
+        Map<String, String> hints = new HashMap<>();
+        BiConsumer<String, String> add = (words, hint) ->
+                Stream.of(words.split(",", -1)).forEach(word -> hints.put("nightjar ctl " + word, hint));
+        add.accept("snapshot status", "Use 'nightjar snapshot status', which works on a file and needs no server.");
+        add.accept("snapshot restore", "Use 'nightjar snapshot restore', which works on a file and needs no server.");
+        add.accept("store", "Did you mean 'nightjar store'?");
+        add.accept("backup", "Did you mean 'nightjar backup' or 'nightjar ctl snapshot save'?");
+        add.accept("restore", "Use 'revert' to undo changes, or 'nightjar backup restore' for a new data directory.");
+        add.accept("dev-cluster", "Did you mean 'nightjar dev-cluster'?");
+        add.accept("defrag --data-dir", "Only a running server can be defragmented; select it with --endpoints.");
+        add.accept("set,mk,update", "Did you mean 'put'?");
+        add.accept("rm,remove", "Did you mean 'del'?");
+        add.accept("undo,rollback", "Did you mean 'revert'?");
+        add.accept("history,changes,blame", "Did you mean 'log'?");
+        add.accept("ls,list,keys", "To list keys, use 'nightjar ctl get --prefix --keys-only PREFIX'.");
+        add.accept("cluster-health,health", "Did you mean 'endpoint health --cluster'?");
+        return hints;
     }
 
     /**
@@ -151,7 +161,11 @@ final class RootCommand extends CommandGroup {
         if (!forms.isEmpty()) {
             return "Error: " + UsageErrors.message(e) + forms + "\n" + UsageErrors.advice(line.getCommandSpec(), "");
         }
-        return new UsageErrors(HINTS).report(e);
+        if (UsageErrors.message(e).matches("unknown .*(discovery(-srv.*)?|'d' in -d.*)")) {
+            return "Error: " + UsageErrors.message(e) + "\n"
+                    + UsageErrors.advice(line.getCommandSpec(), "DNS discovery is not supported; use --endpoints.");
+        }
+        return new UsageErrors(hints()).report(e);
     }
 
     private static void register(CommandLine root, Predicate<String> selected) {

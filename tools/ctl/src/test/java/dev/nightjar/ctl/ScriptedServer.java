@@ -149,6 +149,9 @@ final class ScriptedServer implements AutoCloseable {
         if (request.startsWith("Cluster/MemberList [hasleader: true]")) {
             return List.of("< header { cluster_id: 1 }"); // a health check of the Java client
         }
+        if (request.matches("KV/Range .*key: \"health\" serializable: true")) {
+            return List.of("< count: 0"); // the warm-up of endpoint health
+        }
         requests.add(request);
         notifyAll();
         List<String> next = responses.poll();

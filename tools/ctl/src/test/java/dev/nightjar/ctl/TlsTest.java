@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpsConfigurator;
 import com.sun.net.httpserver.HttpsServer;
+import dev.nightjar.ctl.client.CallSettings;
 import dev.nightjar.ctl.client.ConnectionOptions;
 import dev.nightjar.ctl.client.ConnectionOptions.Tls;
 import dev.nightjar.ctl.client.Endpoint;
@@ -83,6 +84,14 @@ class TlsTest {
     @Test
     void cacert_enables_tls_for_endpoints_without_a_scheme() {
         assertThat(get(authority(), "--cacert", certificate.toString())).isZero();
+    }
+
+    @Test
+    void tls_can_be_required_without_other_flags_and_debug_shows_why_it_fails() {
+        assertThat(get(authority(), "--insecure-transport=false", "--debug", "--command-timeout=5s"))
+                .isNotZero();
+        assertThat(ctl.err.text())
+                .contains("debug: " + authority() + " etcdserverpb.KV/Range", "SSLHandshakeException");
     }
 
     @Test
@@ -168,10 +177,11 @@ class TlsTest {
         httpServer.start();
         try {
             String url = "https://127.0.0.1:" + httpServer.getAddress().getPort();
-            assertThatThrownBy(() -> metric(url, new Tls(null, null, null, false)))
+            assertThatThrownBy(() -> metric(url, new Tls(null, null, null, false, false)))
                     .hasMessageContaining("does this client trust its certificate?");
-            assertThat(metric(url, new Tls(certificate, null, null, false))).isEqualTo(42);
-            assertThat(metric(url, new Tls(null, null, null, true))).isEqualTo(42);
+            assertThat(metric(url, new Tls(certificate, null, null, false, false)))
+                    .isEqualTo(42);
+            assertThat(metric(url, new Tls(null, null, null, true, false))).isEqualTo(42);
         } finally {
             httpServer.stop(0);
         }
@@ -180,7 +190,8 @@ class TlsTest {
     private static double metric(String url, Tls tls) {
         List<Endpoint> endpoints = Endpoint.parseAll(List.of(url));
         Duration timeout = Duration.ofSeconds(TIMEOUT_SECONDS);
-        var options = new ConnectionOptions(endpoints, timeout, timeout, timeout, timeout, tls, null);
+        var options =
+                new ConnectionOptions(endpoints, timeout, timeout, timeout, timeout, tls, null, CallSettings.DEFAULT);
         return MemberHttpClient.metric(options, endpoints.getFirst(), "answer");
     }
 

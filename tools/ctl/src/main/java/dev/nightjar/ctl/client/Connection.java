@@ -60,7 +60,7 @@ public final class Connection implements AutoCloseable {
                         endpoint.address(tls != null), address, settings(options, tls), THREADS, () -> {}));
         commandTimeout = options.commandTimeout();
         login = new Login(Objects.requireNonNullElse(options.credentials(), Credentials.NONE));
-        channel = new RpcChannel(endpoints, login, THREADS);
+        channel = new RpcChannel(endpoints, login, THREADS, options.calls());
     }
 
     /**
@@ -202,6 +202,6 @@ public final class Connection implements AutoCloseable {
                 .keepAliveTimeout(options.keepAliveTimeout().toNanos(), TimeUnit.NANOSECONDS)
                 .initialFlowControlWindow(NettyChannelBuilder.DEFAULT_FLOW_CONTROL_WINDOW) // grows on long links
                 .userAgent("nightjar-ctl")
-                .intercept(MetadataUtils.newAttachHeadersInterceptor(headers));
+                .intercept(MetadataUtils.newAttachHeadersInterceptor(headers), options.calls());
     }
 }

@@ -26,7 +26,8 @@ public record ConnectionOptions(
         Duration keepAliveTime,
         Duration keepAliveTimeout,
         Tls tls,
-        @Nullable Credentials credentials) {
+        @Nullable Credentials credentials,
+        CallSettings calls) {
 
     /**
      * TLS settings; null or false where the flag is not set.
@@ -35,15 +36,17 @@ public record ConnectionOptions(
      * @param certificate client certificate file
      * @param key client private key file
      * @param trustAll whether to skip verification of the server certificate
+     * @param required whether endpoints without a scheme use TLS although nothing else is set
      */
     public record Tls(
             @Nullable Path trustedCertificates,
             @Nullable Path certificate,
             @Nullable Path key,
-            boolean trustAll) {
+            boolean trustAll,
+            boolean required) {
 
         boolean isConfigured() {
-            return trustedCertificates != null || certificate != null || key != null || trustAll;
+            return trustedCertificates != null || certificate != null || key != null || trustAll || required;
         }
     }
 
@@ -53,11 +56,11 @@ public record ConnectionOptions(
 
     public ConnectionOptions withCommandTimeout(Duration timeout) {
         return new ConnectionOptions(
-                endpoints, dialTimeout, timeout, keepAliveTime, keepAliveTimeout, tls, credentials);
+                endpoints, dialTimeout, timeout, keepAliveTime, keepAliveTimeout, tls, credentials, calls);
     }
 
     public ConnectionOptions withEndpoints(List<Endpoint> newEndpoints) {
         return new ConnectionOptions(
-                newEndpoints, dialTimeout, commandTimeout, keepAliveTime, keepAliveTimeout, tls, credentials);
+                newEndpoints, dialTimeout, commandTimeout, keepAliveTime, keepAliveTimeout, tls, credentials, calls);
     }
 }

@@ -61,10 +61,12 @@ final class RpcChannel extends Channel {
     private final EndpointCursor endpoints;
     private final Login login;
     private final CallbackThreads threads;
+    private final CallSettings settings;
     private final Set<StubCall<?, ?>> calls = ConcurrentHashMap.newKeySet();
     private volatile boolean closed;
 
-    RpcChannel(EndpointCursor endpoints, Login login, CallbackThreads threads) {
+    RpcChannel(EndpointCursor endpoints, Login login, CallbackThreads threads, CallSettings settings) {
+        this.settings = settings;
         this.endpoints = endpoints;
         this.login = login;
         this.threads = threads;
@@ -105,6 +107,10 @@ final class RpcChannel extends Channel {
         if (closed || timeoutNanos <= 0) {
             return CompletableFuture.failedFuture(
                     new RpcException(closed ? Errors.CLIENT_CLOSED : Status.DEADLINE_EXCEEDED, false));
+        }
+        Status tooLarge = settings.checkRequest(message.getSerializedSize());
+        if (tooLarge != null) {
+            return CompletableFuture.failedFuture(new RpcException(tooLarge, false));
         }
         Request request = Request.of(method, message, kind(method), options.getOption(REQUIRE_LEADER))
                 .withMaxResponseBytes(

@@ -4,9 +4,11 @@
  */
 package dev.nightjar.ctl.command;
 
+import dev.nightjar.ctl.client.CallSettings;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.ConnectionOptions;
 import dev.nightjar.ctl.client.ConnectionOptions.Tls;
+import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.Endpoint;
 import dev.nightjar.ctl.print.Output;
 import dev.nightjar.ctl.print.OutputFormat;
@@ -115,6 +117,31 @@ public final class CommandContext {
     private boolean trustAll;
 
     @Option(
+            names = "--insecure-transport",
+            scope = ScopeType.INHERIT,
+            defaultValue = "true",
+            fallbackValue = "true",
+            description = "If set to false, endpoints without a scheme use TLS even without other TLS flags.")
+    private boolean insecureTransport = true;
+
+    @Option(
+            names = "--max-request-bytes",
+            scope = ScopeType.INHERIT,
+            paramLabel = "N",
+            description = "Do not send larger requests. Default: the server's limit applies.")
+    private int maxRequestBytes;
+
+    @Option(
+            names = "--max-recv-bytes",
+            scope = ScopeType.INHERIT,
+            paramLabel = "N",
+            description = "Do not accept larger responses. Default: no limit.")
+    private int maxResponseBytes;
+
+    @Option(names = "--debug", scope = ScopeType.INHERIT, description = "Print each call on standard error.")
+    private boolean debug;
+
+    @Option(
             names = {"-w", "--write-out"},
             scope = ScopeType.INHERIT,
             paramLabel = "FORMAT",
@@ -136,6 +163,11 @@ public final class CommandContext {
 
     public boolean hex() {
         return hex;
+    }
+
+    /** Returns {@code --max-request-bytes}, which is 0 unless it is set. */
+    public int maxRequestBytes() {
+        return maxRequestBytes;
     }
 
     public OutputFormat format() {
@@ -170,7 +202,7 @@ public final class CommandContext {
     public ConnectionOptions connectionOptions() {
         return connectionOptions(
                 Endpoint.parseAll(endpoints),
-                new Tls(trustedCertificates, certificate, key, trustAll),
+                new Tls(trustedCertificates, certificate, key, trustAll, !insecureTransport),
                 token.isEmpty()
                         ? new PasswordReader(console).credentials(user, password, "Password: ")
                         : new Token(token));
@@ -178,7 +210,11 @@ public final class CommandContext {
 
     /** Returns options with the global timeouts, for a cluster other than that of {@code --endpoints}. */
     public ConnectionOptions connectionOptions(List<Endpoint> cluster, Tls tls, @Nullable Credentials credentials) {
+        if (maxRequestBytes < 0 || maxResponseBytes < 0) {
+            throw CtlException.badArguments("--max-request-bytes and --max-recv-bytes must not be negative");
+        }
+        var calls = new CallSettings(maxRequestBytes, maxResponseBytes, debug ? console::notice : null);
         return new ConnectionOptions(
-                cluster, dialTimeout, commandTimeout, keepAliveTime, keepAliveTimeout, tls, credentials);
+                cluster, dialTimeout, commandTimeout, keepAliveTime, keepAliveTimeout, tls, credentials, calls);
     }
 }

@@ -55,7 +55,7 @@ public final class CommandLines {
             throw new IllegalArgumentException(expected);
         }
         try {
-            return GoDuration.parse(text);
+            return GoDuration.parseWithDays(text);
         } catch (IllegalArgumentException e) {
             throw new IllegalArgumentException(expected, e);
         }

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.ctl.print;
 
+import static dev.nightjar.ctl.print.StatusText.add;
+
 import dev.nightjar.api.v1.PromoteStandbyResponse;
 import dev.nightjar.api.v1.StandbyStatus;
 import dev.nightjar.api.v1.StandbyStatus.State;
@@ -146,11 +148,5 @@ public final class StandbyText {
 
     private static String duration(long millis) {
         return millis < 10_000 ? millis + " ms" : millis / 1000 + " s";
-    }
-
-    private static void add(List<String> lines, String label, String value) {
-        if (!value.isEmpty()) {
-            lines.add("%-14s%s".formatted(label + ":", printable(value)));
-        }
     }
 }

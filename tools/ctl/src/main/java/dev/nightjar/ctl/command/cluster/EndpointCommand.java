@@ -37,6 +37,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -65,12 +66,12 @@ public final class EndpointCommand extends CommandGroup {
                         + " and the Nightjar version if any endpoint reports one."
             })
     void status() {
-        printStatus(context(), allMembers);
+        Printer printer = context().printer(Printer.Kind.ENDPOINT);
+        printStatus(context(), allMembers, printer::endpointStatus);
     }
 
     /** Prints the status of each reachable endpoint, and fails if any is unreachable. */
-    static void printStatus(CommandContext context, boolean allMembers) {
-        Printer printer = context.printer(Printer.Kind.ENDPOINT);
+    static void printStatus(CommandContext context, boolean allMembers, Consumer<List<EndpointStatus>> printer) {
         List<EndpointStatus> statuses = new ArrayList<>();
         Set<Long> replicas = new HashSet<>();
         List<String> errors = queryEach(context, allMembers, "status", (endpoint, connection) -> {
@@ -81,7 +82,7 @@ public final class EndpointCommand extends CommandGroup {
             }
             statuses.add(new EndpointStatus(endpoint, status, replicas.contains(id), nightjarVersion(connection, id)));
         });
-        printer.endpointStatus(statuses);
+        printer.accept(statuses);
         if (!errors.isEmpty()) {
             throw new CtlException(ExitCode.ERROR, "");
         }
@@ -156,16 +157,35 @@ public final class EndpointCommand extends CommandGroup {
         }
     }
 
+    /** The duration is that of the read, or if there is no connection, of the attempt to get one. */
     private static EndpointHealth checkHealth(Endpoint endpoint, ConnectionOptions options, LongSupplier nanoTime) {
         long start = nanoTime.getAsLong();
-        String error;
         try (Connection connection = Connection.open(options.withEndpoint(endpoint))) {
+            warmUp(connection);
+            start = nanoTime.getAsLong();
             readWithQuorum(connection);
-            error = alarms(connection);
+            long took = nanoTime.getAsLong() - start;
+            String error = alarms(connection);
+            return new EndpointHealth(endpoint.text(), error.isEmpty(), took, error);
         } catch (StatusRuntimeException | CtlException e) {
-            error = RpcErrors.message(e);
+            return new EndpointHealth(endpoint.text(), false, nanoTime.getAsLong() - start, RpcErrors.message(e));
         }
-        return new EndpointHealth(endpoint.text(), error.isEmpty(), nanoTime.getAsLong() - start, error);
+    }
+
+    /** Connects and loads the classes of a read, which takes far longer than a server does. The next read reports errors. */
+    private static void warmUp(Connection connection) {
+        try {
+            connection
+                    .kv()
+                    .range(RangeRequest.newBuilder()
+                            .setKey(HEALTH_KEY)
+                            .setSerializable(true)
+                            .build());
+        } catch (StatusRuntimeException e) {
+            if (e.getStatus().getCode() == Status.Code.DEADLINE_EXCEEDED) {
+                throw e;
+            }
+        }
     }
 
     /** As in etcdctl, PERMISSION_DENIED counts as healthy. */

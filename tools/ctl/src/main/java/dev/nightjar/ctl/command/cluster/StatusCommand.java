@@ -6,11 +6,14 @@ package dev.nightjar.ctl.command.cluster;
 
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CtlCommand;
+import dev.nightjar.ctl.print.OutputFormat;
+import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.ctl.print.StatusText;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** The {@code status} command, an alias for {@code endpoint status}. */
-@Command(name = "status", description = "Alias for endpoint status.")
+/** The {@code status} command, which is {@code endpoint status} with labels in the simple format. */
+@Command(name = "status", description = "Prints the status of each endpoint, with labels.")
 public final class StatusCommand extends CtlCommand {
 
     @Option(names = "--cluster", description = "Use the endpoints of all cluster members.")
@@ -18,6 +21,12 @@ public final class StatusCommand extends CtlCommand {
 
     @Override
     protected void run(CommandContext context) {
-        EndpointCommand.printStatus(context, allMembers);
+        Printer printer = context.printer(Printer.Kind.ENDPOINT);
+        EndpointCommand.printStatus(
+                context,
+                allMembers,
+                context.format() == OutputFormat.SIMPLE
+                        ? statuses -> StatusText.of(statuses).forEach(context.output()::line)
+                        : printer::endpointStatus);
     }
 }

@@ -70,7 +70,7 @@ final class CopyOptions {
         }
         ConnectionOptions options = context.connectionOptions(
                 Endpoint.parseAll(List.of(endpoints.split(",", -1))),
-                new ConnectionOptions.Tls(trustedCertificates, certificate, key, false),
+                new ConnectionOptions.Tls(trustedCertificates, certificate, key, false, false),
                 new PasswordReader(context.console()).credentials(user, password, "Password for the copy: "));
         long liveRevision = liveHistory.currentRevision();
         Connection copy = onCopy(() -> Connection.open(options));

@@ -33,6 +33,9 @@ import picocli.CommandLine.Parameters;
         })
 public final class RevertCommand extends CtlCommand {
 
+    /** The default of the server. */
+    private static final int DEFAULT_MAX_REQUEST_BYTES = 1_572_864;
+
     @Parameters(paramLabel = "PREFIX", arity = "0..*")
     private List<String> arguments = List.of();
 
@@ -64,13 +67,6 @@ public final class RevertCommand extends CtlCommand {
             description = "The server's limit on operations in a transaction. Default: ${DEFAULT-VALUE}.")
     private int maxTxnOps;
 
-    @Option(
-            names = "--max-request-bytes",
-            paramLabel = "N",
-            defaultValue = "1572864",
-            description = "The server's limit on the size of a request. Default: ${DEFAULT-VALUE}.")
-    private int maxRequestBytes;
-
     @Mixin
     private final CopyOptions copy = new CopyOptions();
 
@@ -78,8 +74,9 @@ public final class RevertCommand extends CtlCommand {
     protected void run(CommandContext context) {
         String prefix = Arguments.single(arguments, "revert command needs one argument as prefix");
         copy.validate("--to", to);
-        if (maxTxnOps < 1 || maxRequestBytes < 1) {
-            throw CtlException.badArguments("--max-txn-ops and --max-request-bytes must be positive");
+        int maxRequestBytes = context.maxRequestBytes() == 0 ? DEFAULT_MAX_REQUEST_BYTES : context.maxRequestBytes();
+        if (maxTxnOps < 1) {
+            throw CtlException.badArguments("--max-txn-ops must be positive");
         }
         for (String exclusion : excluded) {
             if (!exclusion.startsWith(prefix)) {

@@ -167,13 +167,9 @@ public final class MakeMirrorCommand extends CtlCommand {
 
     private ConnectionOptions destinationOptions(CommandContext context, String endpoints) {
         return context.connectionOptions(
-                Endpoint.parseAll(List.of(endpoints.split(",", -1))).stream()
-                        .map(endpoint -> insecureTransport || endpoint.security() != Endpoint.Security.UNSPECIFIED
-                                ? endpoint
-                                : new Endpoint(
-                                        endpoint.text(), endpoint.host(), endpoint.port(), Endpoint.Security.TLS))
-                        .toList(),
-                new ConnectionOptions.Tls(path(trustedCertificates), path(certificate), path(key), false),
+                Endpoint.parseAll(List.of(endpoints.split(",", -1))),
+                new ConnectionOptions.Tls(
+                        path(trustedCertificates), path(certificate), path(key), false, !insecureTransport),
                 new PasswordReader(context.console()).credentials(user, password, "Destination Password: "));
     }
 
