@@ -9,6 +9,7 @@ import dev.nightjar.bench.client.ClientRecoveryScenario;
 import dev.nightjar.bench.client.ClientSpeedScenario;
 import dev.nightjar.bench.endurance.EnduranceScenario;
 import dev.nightjar.bench.everyday.EverydayScenario;
+import dev.nightjar.bench.everyday.SteadyEverydayScenario;
 import dev.nightjar.bench.kv.BackupScenario;
 import dev.nightjar.bench.kv.BackupWeekScenario;
 import dev.nightjar.bench.kv.KvScenarios;
@@ -16,6 +17,7 @@ import dev.nightjar.bench.large.LargeStoreScenario;
 import dev.nightjar.bench.recovery.FailoverScenario;
 import dev.nightjar.bench.recovery.RestartScenario;
 import dev.nightjar.bench.recovery.StartUpScenario;
+import dev.nightjar.bench.result.Row;
 import dev.nightjar.bench.scenario.Scenario;
 import dev.nightjar.bench.standby.PromotionScenario;
 import dev.nightjar.bench.standby.StandbyScenario;
@@ -36,10 +38,11 @@ final class Scenarios {
     /** Returns the scenarios in the order in which they run. */
     static List<Scenario> all() {
         List<Scenario> all = new ArrayList<>();
-        all.addAll(List.of(new EverydayScenario(), new StartUpScenario()));
+        all.addAll(List.of(new EverydayScenario(), new SteadyEverydayScenario(), new StartUpScenario()));
         all.addAll(KvScenarios.all());
         all.addAll(List.of(
-                new FanOutScenario(),
+                new FanOutScenario(Row.Phase.WARM),
+                new FanOutScenario(Row.Phase.STEADY),
                 new WatcherScalingScenario(),
                 new SlowWatcherScenario(),
                 new KubernetesScenario(),

@@ -28,6 +28,7 @@ import dev.nightjar.bench.kv.BackupWeekScenario;
 import dev.nightjar.bench.large.LargeStoreScenario;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.recovery.StartUpScenario;
+import dev.nightjar.bench.report.Report;
 import dev.nightjar.bench.result.Metric;
 import dev.nightjar.bench.result.ResultWriter;
 import dev.nightjar.bench.result.Results;
@@ -140,6 +141,25 @@ class ScenariosTest {
                         "Rolling restart, event",
                         "10 s after saturation, event",
                         "Start of two clusters, mutual TLS, until a put");
+        assertNothingIsLeft();
+    }
+
+    @Test
+    void steady_scenarios_report_the_start_and_the_steady_state() throws IOException, InterruptedException {
+        List<Scenario> scenarios = Scenarios.all().stream()
+                .filter(scenario -> scenario.name().matches("steady-.*[^0]"))
+                .toList();
+        StringWriter output = new StringWriter();
+
+        int failures = runner(output).run(scenarios);
+
+        assertThat(failures).as(output.toString()).isZero();
+        assertThat(Report.write(Results.read(directory), directory))
+                .content()
+                .contains("first minute, put", "20–30 min, event", "3 members (steady)", "watchers (steady)");
+        assertThat(directory.resolve("everyday-cluster-over-time.svg"))
+                .content()
+                .contains("Minutes");
         assertNothingIsLeft();
     }
 

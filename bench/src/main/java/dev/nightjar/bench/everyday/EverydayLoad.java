@@ -16,6 +16,7 @@ import dev.nightjar.bench.cluster.Delays;
 import dev.nightjar.bench.kv.Dataset;
 import dev.nightjar.bench.load.Check;
 import dev.nightjar.bench.load.Load;
+import dev.nightjar.bench.scenario.Scale;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.StreamObserver;
@@ -73,13 +74,25 @@ final class EverydayLoad implements AutoCloseable {
         private final boolean restarting;
         private final long startNanos = System.nanoTime();
 
-        private Window(boolean restarting) {
+        Window(boolean restarting) {
             this.restarting = restarting;
+        }
+
+        void add(Window other) {
+            puts.add(other.puts);
+            gets.add(other.gets);
+            lists.add(other.lists);
+            events.add(other.events);
         }
     }
 
-    /** Writes the keys and creates the watches. {@code speed} multiplies the rates. */
-    EverydayLoad(Cluster cluster, Balancer balancer, int keys, double speed) throws InterruptedException {
+    /** Writes the keys and creates the watches. */
+    static EverydayLoad of(Cluster cluster, Balancer balancer, Scale scale) throws InterruptedException {
+        return new EverydayLoad(cluster, balancer, scale.pick(500, 5_000), scale.pick(0.2, 1.0));
+    }
+
+    /** @param speed multiplies the rates */
+    private EverydayLoad(Cluster cluster, Balancer balancer, int keys, double speed) throws InterruptedException {
         this.balancer = balancer;
         this.keys = keys;
         this.speed = speed;

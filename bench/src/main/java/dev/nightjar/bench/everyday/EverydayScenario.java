@@ -28,8 +28,15 @@ import java.util.concurrent.Future;
 
 /** Runs the everyday load on a new cluster, on a warm one, during a rolling restart, and after a burst of puts. */
 public final class EverydayScenario implements Scenario {
-    private static final int MEMBERS = 3;
+    static final int MEMBERS = 3;
+
     private static final int SATURATING_CLIENTS = 100;
+
+    /** A part of a run. */
+    @FunctionalInterface
+    interface Period {
+        Window run() throws IOException, InterruptedException;
+    }
 
     @Override
     public String name() {
@@ -62,12 +69,10 @@ public final class EverydayScenario implements Scenario {
         Duration second = Duration.ofMillis(trial.scale().pick(20, trial.isWarmUp() ? 150 : 1_000));
         Cluster cluster = trial.open(ClusterSpec.of(MEMBERS).withMutualTls(true));
         Balancer balancer = new Balancer(cluster);
-        int keys = trial.scale().pick(500, 5_000);
-        try (EverydayLoad load =
-                new EverydayLoad(cluster, balancer, keys, trial.scale().pick(0.2, 1.0))) {
-            measure(trial, "Everyday, first 20 s", cluster, load, second.multipliedBy(20));
+        try (EverydayLoad load = EverydayLoad.of(cluster, balancer, trial.scale())) {
+            measure(trial, "Everyday, first 20 s", cluster, () -> load.runFor(second.multipliedBy(20)));
             load.runFor(second.multipliedBy(40));
-            measure(trial, "Everyday, 60–80 s", cluster, load, second.multipliedBy(20));
+            measure(trial, "Everyday, 60–80 s", cluster, () -> load.runFor(second.multipliedBy(20)));
 
             List<Member> restarted = cluster.members().subList(0, trial.scale().pick(1, MEMBERS));
             try (ExecutorService executor = Executors.newSingleThreadExecutor()) {
@@ -93,12 +98,12 @@ public final class EverydayScenario implements Scenario {
         }
     }
 
-    private static void measure(Trial trial, String name, Cluster cluster, EverydayLoad load, Duration duration)
+    static void measure(Trial trial, String name, Cluster cluster, Period period)
             throws IOException, InterruptedException {
         Window window;
         Measurement usage;
         try (Meter meter = new Meter(cluster)) {
-            window = load.runFor(duration);
+            window = period.run();
             usage = meter.stop(0);
         }
         trial.report(row(name + ", put").latency(window.puts).headline(Metric.P50_MILLIS));
@@ -107,7 +112,7 @@ public final class EverydayScenario implements Scenario {
         trial.report(row(name + ", event").latency(window.events).headline(Metric.P99_MILLIS));
         double percentPerNano = 100.0 / usage.elapsed().toNanos();
         trial.report(row(name + ", CPU per member")
-                .figure(Objects.requireNonNull(usage.serverCpu()).toNanos() * percentPerNano / MEMBERS, "% of a core")
+                .figure(cpuPercent(usage), "% of a core")
                 .headline(Metric.FIGURE));
         Memory peak = usage.peakMemory();
         if (peak != null) {
@@ -117,6 +122,14 @@ public final class EverydayScenario implements Scenario {
         }
         trial.report(row(name + ", CPU of the load generator")
                 .figure(usage.generatorCpu().toNanos() * percentPerNano, "% of a core"));
+    }
+
+    /** Returns the mean of the members. */
+    static double cpuPercent(Measurement usage) {
+        return 100.0
+                * Objects.requireNonNull(usage.serverCpu()).toNanos()
+                / usage.elapsed().toNanos()
+                / MEMBERS;
     }
 
     /** Returns the time from the first SIGTERM until the last member serves. */

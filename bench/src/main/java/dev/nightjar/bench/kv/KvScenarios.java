@@ -24,6 +24,8 @@ public final class KvScenarios {
                 new ThroughputScenario("put-100", Kind.PUT, 100, 1, warm),
                 new ThroughputScenario("cluster-put-1", Kind.PUT, 1, 3, warm),
                 new ThroughputScenario("cluster-put-100", Kind.PUT, 100, 3, both),
+                new SteadyPutScenario(1),
+                new SteadyPutScenario(100),
                 new ThroughputScenario("get", Kind.GET, 100, 1, warm),
                 new ThroughputScenario("range", Kind.RANGE, 10, 1, warm),
                 new ThroughputScenario("txn", Kind.TXN, 100, 1, warm),

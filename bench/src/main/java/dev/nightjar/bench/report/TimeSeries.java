@@ -4,6 +4,7 @@
  */
 package dev.nightjar.bench.report;
 
+import com.google.gson.JsonNull;
 import dev.nightjar.bench.result.Results;
 import dev.nightjar.bench.result.Row;
 import java.util.LinkedHashMap;
@@ -25,7 +26,7 @@ record TimeSeries(String name, List<String> targets, List<Row> rows) {
              "facet": {"name": "wrap", "facets": ["series"], "ncol": %s, "scales": "free_y", "order": [1]},
              "scales": [
                {"aesthetic": "x", "name": %s, "limits": [0, null]},
-               {"aesthetic": "y", "name": "", "limits": [0, null]},
+               {"aesthetic": "y", "name": "", "trans": %s, "limits": [%s, null]},
                {"aesthetic": "color", "limits": %s, "values": %s}]}""";
 
     static List<TimeSeries> of(Results results) {
@@ -52,14 +53,20 @@ record TimeSeries(String name, List<String> targets, List<Row> rows) {
     }
 
     String chart() {
+        boolean overTime = unit().equals(Row.Size.SECONDS);
+        double scale = overTime ? 60 : 1e6;
         Plot plot = new Plot("series", "target", "position", "value");
         for (String series : seriesNames()) {
             for (Row row : rows) {
-                value(row, series).forEach(value -> plot.add(series, row.target(), position(row) / 1e6, value));
+                value(row, series).forEach(value -> plot.add(series, row.target(), position(row) / scale, value));
             }
         }
         int height = 120 + 180 * Math.ceilDiv(seriesNames().size(), COLUMNS);
-        return plot.render(name, height, Plot.format(SPEC, COLUMNS, "Million " + unit(), targets, Charts.COLORS));
+        // The first latencies of a JVM would flatten all later ones on a linear scale.
+        String spec = overTime
+                ? Plot.format(SPEC, COLUMNS, "Minutes", "log10", JsonNull.INSTANCE, targets, Charts.COLORS)
+                : Plot.format(SPEC, COLUMNS, "Million " + unit(), "identity", 0, targets, Charts.COLORS);
+        return plot.render(name, height, spec);
     }
 
     private String line(String title, Function<Row, Stream<Double>> value) {

@@ -44,11 +44,16 @@ public record Row(
         /** The first seconds of load after the server has started. */
         COLD,
         /** After some seconds of the same load. */
-        WARM
+        WARM,
+        /** After minutes of the same load, when a JVM has finished compiling. */
+        STEADY
     }
 
     /** A number of things, such as 1,000 "keys". */
-    public record Size(long count, String unit) {}
+    public record Size(long count, String unit) {
+        /** The unit of a position in time. */
+        public static final String SECONDS = "seconds";
+    }
 
     /** Starts a row with a short name that is unique across scenarios, such as "Put, 100 clients". */
     public static Builder named(String name) {

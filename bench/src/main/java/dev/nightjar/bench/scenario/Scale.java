@@ -37,4 +37,9 @@ public enum Scale {
     public Duration warmUp() {
         return pick(Duration.ofMillis(300), Duration.ofSeconds(10));
     }
+
+    /** Returns the length of a measured interval in a scenario of the steady state. */
+    public Duration minute() {
+        return pick(Duration.ofMillis(200), Duration.ofMinutes(1));
+    }
 }

@@ -20,8 +20,12 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Locale;
 
-/** Many watchers of one prefix: the throughput of a burst of writes, and the delivery latency at a fixed rate. */
-public final class FanOutScenario implements Scenario {
+/**
+ * Many watchers of one prefix: the throughput of a burst of writes, and the delivery latency at a fixed rate.
+ *
+ * @param phase {@code WARM} for the second burst, or {@code STEADY} for a burst after two minutes of them
+ */
+public record FanOutScenario(Row.Phase phase) implements Scenario {
     private static final int CONNECTIONS = 10;
     private static final int WRITERS = 10;
     private static final int KEYS = 100;
@@ -29,17 +33,33 @@ public final class FanOutScenario implements Scenario {
 
     @Override
     public String name() {
-        return "fan-out";
+        return isSteady() ? "steady-fan-out" : "fan-out";
     }
 
     @Override
     public String description() {
-        return "Event throughput and delivery latency with 1,000 watchers of one prefix";
+        return "Event throughput and delivery latency with 1,000 watchers of one prefix"
+                + (isSteady() ? ", after two minutes; runs only when named" : "");
+    }
+
+    private boolean isSteady() {
+        return phase == Row.Phase.STEADY;
+    }
+
+    @Override
+    public boolean localOnly() {
+        return isSteady();
+    }
+
+    @Override
+    public boolean onlyWhenNamed() {
+        return isSteady();
     }
 
     @Override
     public Duration estimate(Scale scale) {
-        return Duration.ofSeconds(scale.pick(1, 15, 45));
+        return Duration.ofSeconds(scale.pick(1, 15, 45))
+                .plus(isSteady() ? scale.minute().multipliedBy(2) : Duration.ZERO);
     }
 
     @Override
@@ -55,26 +75,38 @@ public final class FanOutScenario implements Scenario {
             watchers.add(count);
 
             // A fixed number of writes, because a server may accept them much faster than it delivers their events.
-            for (Row.Phase phase : Row.Phase.values()) {
-                try (Meter meter = new Meter(cluster)) {
-                    Load.closedLoop(WRITERS, put).run(scale.pick(20, 2_000, 10_000));
-                    Measurement burst = meter.stop(watchers.awaitEvents().getTotalCount());
-                    Row.Builder row = Row.named(name).phase(phase).measured(burst, "events");
-                    if (phase == Row.Phase.WARM) {
-                        trial.report(row.headline(Metric.OPERATIONS_PER_SECOND));
-                    } else if (trial.isLocal()) {
-                        trial.report(row);
-                    }
+            Load writers = Load.closedLoop(WRITERS, put);
+            int puts = scale.pick(20, 2_000, 10_000);
+            Measurement cold = burst(cluster, writers, puts, watchers);
+            if (isSteady()) {
+                long end = System.nanoTime() + scale.minute().multipliedBy(2).toNanos();
+                while (System.nanoTime() - end < 0) {
+                    var _ = burst(cluster, writers, puts, watchers);
                 }
+            } else if (trial.isLocal()) {
+                trial.report(Row.named(name).phase(Row.Phase.COLD).measured(cold, "events"));
             }
+            trial.report(Row.named(name)
+                    .phase(phase)
+                    .measured(burst(cluster, writers, isSteady() ? 5 * puts : puts, watchers), "events")
+                    .headline(Metric.OPERATIONS_PER_SECOND));
 
             Measurement paced = Meter.measure(cluster, () -> {
-                Load.paced(PACED_PUTS_PER_SECOND, put).runFor(scale.window());
+                Load.paced(PACED_PUTS_PER_SECOND, put).runFor(scale.window().multipliedBy(isSteady() ? 5 : 1));
                 return watchers.awaitEvents();
             });
-            trial.report(Row.named(name + ", " + PACED_PUTS_PER_SECOND + " puts/s")
+            Row.Builder row = Row.named(name + ", " + PACED_PUTS_PER_SECOND + " puts/s");
+            trial.report((isSteady() ? row.phase(phase) : row)
                     .measured(paced, "events")
                     .headline(Metric.P99_MILLIS));
+        }
+    }
+
+    private static Measurement burst(Cluster cluster, Load writers, int puts, Watchers watchers)
+            throws IOException, InterruptedException {
+        try (Meter meter = new Meter(cluster)) {
+            writers.run(puts);
+            return meter.stop(watchers.awaitEvents().getTotalCount());
         }
     }
 }
