@@ -24,8 +24,7 @@ class CitedTestsTest {
     private static final Pattern CITATION = Pattern.compile("`(\\w+Test)(?:#(\\w+))?`");
 
     @ParameterizedTest
-    @ValueSource(
-            strings = {"docs/internals/jraft.md", "docs/operating/guarantees.md", "docs/reference/compatibility.md"})
+    @ValueSource(strings = {"docs/internals/jraft.md", "docs/developing/evidence.md"})
     void every_cited_test_exists(String page) throws IOException {
         List<Path> sources = new ArrayList<>();
         for (String module : List.of(
@@ -50,6 +49,28 @@ class CitedTestsTest {
                     .as(citation.group())
                     .anySatisfy(file -> assertThat(file).content().contains(declaration));
         }
+    }
+
+    @Test
+    void every_guarantee_cites_a_test() throws IOException {
+        List<String> guarantees = readWithoutLinks("docs/operating/guarantees.md")
+                .dropWhile(line -> !line.startsWith("## "))
+                .filter(line -> line.matches("- [^*].*"))
+                .map(line -> "| " + line.substring(2))
+                .toList();
+
+        assertThat(readWithoutLinks("docs/developing/evidence.md")
+                        .takeWhile(line -> !line.equals("## Fault rounds"))
+                        .filter(CITATION.asPredicate().and(line -> line.startsWith("| ")))
+                        .map(line -> line.substring(0, line.indexOf(" | "))))
+                .isNotEmpty()
+                .containsExactlyElementsOf(guarantees);
+    }
+
+    private static Stream<String> readWithoutLinks(String page) throws IOException {
+        return Files.readString(ROOT.resolve(page))
+                .replaceAll("]\\([^)]*\\)", "]")
+                .lines();
     }
 
     @Test
