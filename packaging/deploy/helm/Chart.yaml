@@ -2,6 +2,6 @@ apiVersion: v2
 name: nightjar
 description: An etcd-compatible key-value store whose members replace themselves
 type: application
-version: 0.3.0
-appVersion: "0.3.0"
+version: 0.4.0
+appVersion: "0.4.0"
 keywords: [etcd, key-value, raft]
