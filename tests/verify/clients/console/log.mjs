@@ -59,14 +59,14 @@ browserTest('the_command_is_safe_for_any_key_and_warns_of_later_changes', async 
   }
 });
 
-browserTest('keys_without_a_common_prefix_get_a_command_each', async (page) => {
+browserTest('the_command_leaves_other_keys_alone', async (page) => {
   await putAll([['/left/a', ''], ['/right/b', '']]);
-  await put('/bystander', '');
+  await put('/left/a2', '');
   await page.goto('#/log');
   await change(page, 'Put 2 keys').click();
   await undo(page);
   const count = async (key) => (await call('/v3/kv/range', { key: base64(key) })).count ?? '0';
-  assert.deepEqual(await Promise.all(['/left/a', '/right/b', '/bystander'].map(count)), ['0', '0', '1']);
+  assert.deepEqual(await Promise.all(['/left/a', '/right/b', '/left/a2'].map(count)), ['0', '0', '1']);
 });
 
 browserTest('a_huge_revision_is_not_read_to_its_end', async (page) => {

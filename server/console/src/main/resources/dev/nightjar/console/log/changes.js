@@ -118,9 +118,9 @@ function commonPrefixOf(first, second) {
   return first.slice(0, length);
 }
 
-/** Returns whether a key with a prefix has changed after a revision. */
-export async function hasChangedAfter(prefix, revision, signal) {
-  const sources = (await rangesOf(prefix, signal)).map((range) => entriesOf(range, revision + 1n, 0n, () => {}, signal));
+/** Returns whether a key in some ranges has changed after a revision. */
+export async function hasChangedAfter(ranges, revision, signal) {
+  const sources = ranges.map((range) => entriesOf(range, revision + 1n, 0n, () => {}, signal));
   return !(await merge(sources).next()).done;
 }
 

@@ -11,15 +11,16 @@ import { abbreviate, escapeBytes, fromText } from '../bytes.js';
 import { plural } from '../format.js';
 import { renderDiff } from '../keys/diff.js';
 import { html, nothing } from '../lib/lit-html.js';
+import { keyRange } from '../ranges.js';
 import { keyHref } from '../router.js';
 import { session } from '../session.js';
 import { get } from '../store.js';
 import { View } from '../view.js';
 import { errorNotice, loadingState, warningNotice } from '../widgets.js';
-import { hasChangedAfter } from './changes.js';
+import { hasChangedAfter, rangesOf } from './changes.js';
 
-const MAX_PREFIX_BYTES = 1000;
-const MAX_COMMANDS = 10;
+const MAX_ARGUMENT_BYTES = 1000;
+const MAX_NAMED_KEYS = 20;
 
 class RevisionDetail extends View {
   /** @type {import('./changes.js').Row} set before the element is connected */
@@ -40,20 +41,24 @@ class RevisionDetail extends View {
     this.#checkLaterChanges();
   }
 
-  /** Returns what to revert. Keys that have only the root in common get a command each. An argument has no zero byte. */
-  get #prefixes() {
-    const { commonPrefix, changes, puts, deletes } = this.row;
-    const isSplit = isRoot(commonPrefix) && puts + deletes === changes.length && changes.length <= MAX_COMMANDS;
-    const keys = isSplit ? changes.map(({ key }) => key) : [commonPrefix];
-    return keys.map((key) => key.slice(0, MAX_PREFIX_BYTES).split('\0')[0]);
+  /** Returns the keys to revert, or null if the command cannot name them all. */
+  get #keys() {
+    const { changes, puts, deletes, isTruncated } = this.row;
+    const keys = changes.map(({ key }) => key);
+    const isComplete = !isTruncated && puts + deletes === keys.length && keys.length <= MAX_NAMED_KEYS;
+    return isComplete && keys.every((key) => asArgument(key) === key) ? keys : null;
+  }
+
+  get #prefix() {
+    return asArgument(this.row.commonPrefix);
   }
 
   async #checkLaterChanges() {
     try {
-      for (const prefix of this.#prefixes.filter((candidate) => !isRoot(candidate))) {
-        if (await hasChangedAfter(prefix, this.row.revision, this.signal)) {
-          this.#laterChanges = warningNotice('These keys, or others with their prefix, have changed since. That is undone too.');
-        }
+      const keys = this.#keys;
+      const ranges = keys?.map((key) => keyRange(key)) ?? await rangesOf(this.#prefix, this.signal);
+      if (await hasChangedAfter(ranges, this.row.revision, this.signal)) {
+        this.#laterChanges = warningNotice(`${keys ? 'These keys' : 'Keys with this prefix'} have changed since. That is undone too.`);
       }
     } catch (error) {
       this.#laterChanges = errorNotice(error);
@@ -76,13 +81,15 @@ class RevisionDetail extends View {
   /** A put from before a compaction is listed only if the key still had its value then. */
   async #compare({ key, version }) {
     const { revision } = this.row;
-    const valueAt = async (at) => (await get(key, { revision: at }, this.signal))?.value ?? '';
-    const after = version === 0n ? '' : await valueAt(revision > this.compacted ? revision : this.compacted);
+    const entryAt = (at) => get(key, { revision: at }, this.signal);
+    const after = version === 0n ? '' : (await entryAt(revision > this.compacted ? revision : this.compacted))?.value ?? '';
     if (version > 1n && revision <= this.compacted) {
       return html`<p class="muted">The previous value has been compacted.</p><value-viewer .value=${after}></value-viewer>`;
     }
-    const before = version === 1n ? '' : await valueAt(revision - 1n);
-    return before === '' && after === '' ? html`<p class="value muted">The value is empty.</p>` : renderDiff(before, after);
+    const { value: before = '', lease } = (version === 1n ? null : await entryAt(revision - 1n)) ?? {};
+    return html`
+      ${before === '' && after === '' ? html`<p class="value muted">The value is empty.</p>` : await renderDiff(before, after)}
+      ${lease ? html`<p class="muted">The key had a lease, and can be reverted only while that exists.</p>` : ''}`;
   }
 
   render() {
@@ -114,29 +121,32 @@ class RevisionDetail extends View {
     if (revision <= this.compacted) {
       return html`<p class="muted">The state before this revision has been compacted. Only a backup has it.</p>`;
     }
-    const prefixes = this.#prefixes;
+    const [keys, prefix] = [this.#keys, this.#prefix];
     return html`
-      <pre class="value bytes command" tabindex="0">${prefixes.map((prefix) => command(prefix, revision)).join('\n')}</pre>
+      <pre class="value bytes command" tabindex="0">${command(keys, prefix, revision)}</pre>
       <p class="muted">
-        It returns all keys with this prefix to revision ${`${revision - 1n}`}, and asks first.
+        It returns ${keys ? plural(keys.length, 'key') : 'all keys with this prefix'} to revision ${`${revision - 1n}`}, and asks first.
         ${this.kind ? 'The revision may also have changes that the filter hides.' : ''}
       </p>
-      ${prefixes.some(isRoot) ? warningNotice('This reverts the whole store, locks included. Narrow the prefix first.') : ''}
+      ${!keys && (prefix === '' || prefix === '/') ? warningNotice('This reverts the whole store, locks included. Narrow the prefix first.') : ''}
       ${this.#laterChanges}`;
   }
 }
 
-function isRoot(prefix) {
-  return prefix === '' || prefix === '/';
+/** Returns the longest start of a key that can be an argument of a command. */
+function asArgument(key) {
+  return key.slice(0, MAX_ARGUMENT_BYTES).split('\0')[0];
 }
 
-function command(prefix, revision) {
+function command(keys, prefix, revision) {
+  const operands = keys ?? [prefix];
   const words = [
     `--endpoints=${location.origin}`,
     ...(session.user ? [`--user=${fromText(session.user)}`] : []),
     `--to=${revision - 1n}`,
-    ...(prefix.startsWith('-') ? ['--'] : []),
-    prefix,
+    ...(keys ? ['--keys'] : []),
+    ...(operands.some((operand) => operand.startsWith('-')) ? ['--'] : []),
+    ...operands,
   ];
   return `nightjar ctl revert ${words.map(quote).join(' ')}`;
 }

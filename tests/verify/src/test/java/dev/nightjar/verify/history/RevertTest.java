@@ -132,6 +132,25 @@ class RevertTest {
     }
 
     @Test
+    void single_keys_are_reverted_together_and_longer_keys_are_left() {
+        api.put("app/1", "old");
+        long good = api.put("app/3", "old");
+        api.delete("app/1");
+        for (String key : List.of("app/10", "app/2", "app/3")) {
+            api.put(key, "new");
+        }
+        long bad = api.revision();
+
+        assertThat(ctl("revert -y --keys app/3 app/absent app/1 app/2 app/3 --to " + good)
+                        .code())
+                .isZero();
+
+        assertThat(state()).isEqualTo(Map.of("app/1", "old", "app/10", "new", "app/3", "old"));
+        assertThat(api.revision()).isEqualTo(bad + 1);
+        assertThat(ctl("revert -y --keys --to " + good).err()).contains("needs one or more keys");
+    }
+
+    @Test
     void empty_prefix_selects_all_keys() {
         long good = api.revision();
         api.put(ApiClient.ZERO, ByteString.EMPTY);
@@ -235,6 +254,7 @@ class RevertTest {
 
         assertThat(run.out())
                 .contains("! \"app/ended\" is not reverted, because its lease has ended", "keys with a lease: 1.");
+        assertThat(run.err()).contains("keys whose lease has ended cannot be reverted; 1 of 2 keys");
         assertThat(run.code()).isEqualTo(1);
         assertThat(keys()).extracting(KeyValue::getLease).containsExactly(live);
         assertThat(ctl("revert app/ -y --exclude app/ended --to " + good).code())

@@ -12,6 +12,7 @@ import dev.nightjar.ctl.client.ConnectionOptions;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.Endpoint;
 import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.client.KeyRange;
 import dev.nightjar.ctl.client.RpcErrors;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Moments;
@@ -57,13 +58,13 @@ final class CopyOptions {
             throw CtlException.badArguments("the --from-* flags need --from-endpoints");
         }
         if (endpoints == null || moment != null) {
-            PrefixHistory.requireRevision(option, moment);
+            RangeHistory.requireRevision(option, moment);
         }
     }
 
     /** Opens the old state in the copy, or in {@code live} if there is none. A null moment is the copy's latest state. */
-    OldState open(CommandContext context, Connection live, String prefix, @Nullable Moment moment) {
-        PrefixHistory liveHistory = new PrefixHistory(live, prefix);
+    OldState open(CommandContext context, Connection live, List<KeyRange> ranges, @Nullable Moment moment) {
+        RangeHistory liveHistory = new RangeHistory(live, ranges);
         if (endpoints == null) {
             long revision = Moments.resolve(Objects.requireNonNull(moment), live, context.console());
             return new OldState(revision, liveHistory.keysAt(revision), null);
@@ -75,7 +76,7 @@ final class CopyOptions {
         long liveRevision = liveHistory.currentRevision();
         Connection copy = onCopy(() -> Connection.open(options));
         try {
-            PrefixHistory history = new PrefixHistory(copy, prefix);
+            RangeHistory history = new RangeHistory(copy, ranges);
             long latest = onCopy(history::currentRevision);
             // IDs derive from flags, so a copy can have the original's. One cluster also agrees on URLs and revision.
             if (liveRevision <= latest
@@ -84,7 +85,7 @@ final class CopyOptions {
                 throw CtlException.badArguments("--from-endpoints is the same cluster as --endpoints, not a copy");
             }
             long revision = moment == null ? latest : onCopy(() -> Moments.resolve(moment, copy, context.console()));
-            PrefixHistory.Keys keys = history.keysAt(revision);
+            RangeHistory.Keys keys = history.keysAt(revision);
             return new OldState(revision, () -> onCopy(keys::next), copy);
         } catch (RuntimeException e) {
             copy.close();

@@ -11,6 +11,7 @@ import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.cli.Moment;
 import dev.nightjar.cli.text.Quoted;
 import dev.nightjar.ctl.client.Connection;
+import dev.nightjar.ctl.client.KeyRange;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CtlCommand;
@@ -58,16 +59,17 @@ public final class DiffCommand extends CtlCommand {
     @Override
     protected void run(CommandContext context) {
         String prefix = Arguments.single(arguments, "diff command needs one argument as prefix");
+        List<KeyRange> ranges = List.of(KeyRange.prefix(prefix));
         copy.validate("--from", from);
         if (to != null) {
-            PrefixHistory.requireRevision("--to", to);
+            RangeHistory.requireRevision("--to", to);
         }
         Consumer<Difference> printer = printer(context);
         try (Connection connection = context.connect();
-                OldState old = copy.open(context, connection, prefix, from)) {
-            PrefixHistory history = new PrefixHistory(connection, prefix);
+                OldState old = copy.open(context, connection, ranges, from)) {
+            RangeHistory history = new RangeHistory(connection, ranges);
             long revision = to == null ? history.currentRevision() : Moments.resolve(to, connection, context.console());
-            PrefixHistory.diff(old.keys(), history.keysAt(revision), printer);
+            RangeHistory.diff(old.keys(), history.keysAt(revision), printer);
         }
     }
 

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param copy the connection to the copy that {@code revision} refers to; null if it refers to the live cluster
  */
 record OldState(
-        long revision, PrefixHistory.Keys keys, @Nullable Connection copy) implements AutoCloseable {
+        long revision, RangeHistory.Keys keys, @Nullable Connection copy) implements AutoCloseable {
 
     @Override
     public void close() {

@@ -42,7 +42,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes an earlier state of a prefix as new revisions. Not thread-safe.
+ * Writes an earlier state of a prefix, or of single keys, as new revisions. Not thread-safe.
  *
  * <p>The plan is the difference between a fixed base revision and the target. Each write is conditional on its key being
  * as in the base revision, and a key that cannot be written is left without holding up the others. A second run has a new
@@ -64,7 +64,8 @@ final class Revert implements Closeable {
     record Options(int maxOperations, int maxBytes, List<ByteString> excluded, boolean overwrite) {}
 
     private final Connection connection;
-    private final String prefix;
+    private final @Nullable String prefix;
+    private final long maxListedKeys;
     private final Options options;
     private final PrintStream out;
     private final SeekableByteChannel plan;
@@ -83,23 +84,24 @@ final class Revert implements Closeable {
     private long revision;
     private boolean denied;
 
-    Revert(Connection connection, String prefix, Options options, PrintStream out) throws IOException {
+    /** {@code prefix} is null for single keys. The plan lists all of those, because {@code diff} cannot. */
+    Revert(Connection connection, @Nullable String prefix, Options options, PrintStream out) throws IOException {
         this.connection = connection;
         this.prefix = prefix;
+        this.maxListedKeys = prefix == null ? Long.MAX_VALUE : MAX_LISTED_KEYS;
         this.options = options;
         this.out = out;
         this.plan = Files.newByteChannel(Files.createTempFile("nightjar-revert", null), READ, WRITE, DELETE_ON_CLOSE);
     }
 
     /** Makes and prints the plan, and returns whether it changes anything. Call this once, before {@link #apply}. */
-    boolean plan(OldState target) {
-        PrefixHistory history = new PrefixHistory(connection, prefix);
+    boolean plan(RangeHistory history, OldState target) {
         base = history.currentRevision();
         boolean fromCopy = target.copy() != null;
         undoTarget = "revision " + base + (fromCopy ? " without the --from-* flags" : "");
-        PrefixHistory.diff(history.keysAt(base), target.keys(), this::add);
+        RangeHistory.diff(history.keysAt(base), target.keys(), this::add);
         endBatch();
-        if (puts + deletes > MAX_LISTED_KEYS || skipped > MAX_LISTED_KEYS) {
+        if (prefix != null && Math.max(puts + deletes, skipped) > maxListedKeys) {
             String diff = "diff " + Quoted.of(RawText.bytes(prefix));
             if (fromCopy) {
                 print(
@@ -137,7 +139,7 @@ final class Revert implements Closeable {
             return;
         }
         if (hasEndedLease(difference)) {
-            if (++skipped <= MAX_LISTED_KEYS) {
+            if (++skipped <= maxListedKeys) {
                 print("! %s is not reverted, because its lease has ended", Quoted.of(difference.key()));
             }
             return;
@@ -150,7 +152,7 @@ final class Revert implements Closeable {
         if (lease(difference.from()) != 0 || lease(difference.to()) != 0) {
             leased++;
         }
-        if (puts + deletes <= MAX_LISTED_KEYS) {
+        if (puts + deletes <= maxListedKeys) {
             print("%s", difference.summary());
         }
         TxnRequest write = guardedWrite(difference);
@@ -203,10 +205,14 @@ final class Revert implements Closeable {
     }
 
     private void requireComplete() {
-        if (written < puts + deletes + skipped) {
+        if (written < puts + deletes) {
             String reason = denied ? "permission denied" : "some keys were left; see --overwrite and --exclude";
             String retry = denied ? "as a user with write permission for the denied keys" : "for a new plan";
             throw new CtlException(ExitCode.ERROR, incomplete(reason, retry, written > 0));
+        }
+        if (skipped > 0) {
+            String reason = "keys whose lease has ended cannot be reverted";
+            throw new CtlException(ExitCode.ERROR, incomplete(reason, "without those keys", written > 0));
         }
     }
 

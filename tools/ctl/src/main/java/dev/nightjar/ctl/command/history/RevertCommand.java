@@ -4,11 +4,13 @@
  */
 package dev.nightjar.ctl.command.history;
 
+import com.google.protobuf.ByteString;
 import dev.nightjar.cli.Moment;
 import dev.nightjar.cli.text.RawText;
 import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.client.KeyRange;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Confirmation;
@@ -17,6 +19,7 @@ import dev.nightjar.ctl.command.CtlCommand;
 import dev.nightjar.ctl.print.OutputFormat;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.util.Comparator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -46,6 +49,9 @@ public final class RevertCommand extends CtlCommand {
                     + " --from-endpoints; with it, this refers to the copy and defaults to its latest state.")
     private @Nullable Moment to;
 
+    @Option(names = "--keys", description = "Revert exactly the keys that are the arguments, instead of a prefix.")
+    private boolean keys;
+
     @Mixin
     private final Confirmation confirmation = new Confirmation();
 
@@ -72,14 +78,15 @@ public final class RevertCommand extends CtlCommand {
 
     @Override
     protected void run(CommandContext context) {
-        String prefix = Arguments.single(arguments, "revert command needs one argument as prefix");
+        String prefix = keys ? null : Arguments.single(arguments, "revert command needs one argument as prefix");
+        List<KeyRange> ranges = prefix == null ? singleKeys() : List.of(KeyRange.prefix(prefix));
         copy.validate("--to", to);
         int maxRequestBytes = context.maxRequestBytes() == 0 ? DEFAULT_MAX_REQUEST_BYTES : context.maxRequestBytes();
         if (maxTxnOps < 1) {
             throw CtlException.badArguments("--max-txn-ops must be positive");
         }
         for (String exclusion : excluded) {
-            if (!exclusion.startsWith(prefix)) {
+            if (prefix != null && !exclusion.startsWith(prefix)) {
                 throw CtlException.badArguments("--exclude=" + exclusion + " does not start with the prefix " + prefix);
             }
         }
@@ -93,14 +100,25 @@ public final class RevertCommand extends CtlCommand {
                 overwrite);
         Console console = context.console();
         try (Connection connection = context.connect();
-                OldState old = copy.open(context, connection, prefix, to);
+                OldState old = copy.open(context, connection, ranges, to);
                 Revert revert = new Revert(connection, prefix, options, console.out())) {
-            if (revert.plan(old)) {
+            if (revert.plan(new RangeHistory(connection, ranges), old)) {
                 confirmation.require(context, "Revert?");
                 revert.apply();
             }
         } catch (IOException | UncheckedIOException e) {
             throw new CtlException(ExitCode.IO, "cannot keep the plan in a temporary file: " + e.getMessage(), e);
         }
+    }
+
+    private List<KeyRange> singleKeys() {
+        if (arguments.isEmpty() || arguments.contains("")) {
+            throw CtlException.badArguments("revert --keys needs one or more keys, none of them empty");
+        }
+        return arguments.stream()
+                .map(KeyRange::single)
+                .distinct()
+                .sorted(Comparator.comparing(KeyRange::key, ByteString.unsignedLexicographicalComparator()))
+                .toList();
     }
 }

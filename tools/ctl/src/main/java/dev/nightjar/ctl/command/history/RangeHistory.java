@@ -16,21 +16,25 @@ import dev.nightjar.ctl.client.KeyRange;
 import dev.nightjar.ctl.client.RangeScanner;
 import dev.nightjar.rpc.Errors;
 import io.grpc.StatusRuntimeException;
+import java.util.ArrayDeque;
+import java.util.List;
 import java.util.Objects;
+import java.util.Queue;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Compares revisions of the keys with a prefix, in constant memory. All reads stay within the prefix, so permissions for
- * it suffice. Thread-safe.
+ * Compares revisions of the keys in some ranges, in constant memory. All reads stay within the ranges, so permissions for
+ * them suffice. Thread-safe.
  */
-final class PrefixHistory {
+final class RangeHistory {
     private final Connection connection;
-    private final KeyRange range;
+    private final List<KeyRange> ranges;
 
-    PrefixHistory(Connection connection, String prefix) {
+    /** There must be at least one range, and they must be disjoint and in key order. */
+    RangeHistory(Connection connection, List<KeyRange> ranges) {
         this.connection = connection;
-        this.range = KeyRange.prefix(prefix);
+        this.ranges = ranges;
     }
 
     /** Rejects 0, which the server would take for the current revision. */
@@ -56,7 +60,17 @@ final class PrefixHistory {
     }
 
     Keys keysAt(long revision) {
-        return new RangeScanner(this::read, range, revision)::next;
+        Queue<RangeScanner> scanners = new ArrayDeque<>();
+        ranges.forEach(range -> scanners.add(new RangeScanner(this::read, range, revision)));
+        return () -> {
+            for (; !scanners.isEmpty(); scanners.remove()) {
+                KeyValue next = scanners.element().next();
+                if (next != null) {
+                    return next;
+                }
+            }
+            return null;
+        };
     }
 
     /** Passes on the differences in key order. It ignores revisions, because the sides may be from different clusters. */
@@ -122,7 +136,7 @@ final class PrefixHistory {
         return connection
                 .kv()
                 .range(RangeRequest.newBuilder()
-                        .setKey(range.key())
+                        .setKey(ranges.getFirst().key())
                         .setRevision(revision)
                         .setCountOnly(true)
                         .build());
