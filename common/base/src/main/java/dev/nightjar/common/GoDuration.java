@@ -55,11 +55,16 @@ public final class GoDuration {
 
     /** Like {@link #parse}, with the unit {@code d} for 24 hours, which Go lacks. */
     public static Duration parseWithDays(String text) {
-        return parse(DAYS.matcher(text)
+        String hours = DAYS.matcher(text)
                 .replaceAll(days -> new BigDecimal(days.group(1))
                                 .multiply(BigDecimal.valueOf(24))
                                 .toPlainString()
-                        + "h"));
+                        + "h");
+        try {
+            return parse(hours);
+        } catch (IllegalArgumentException e) {
+            throw new IllegalArgumentException(String.valueOf(e.getMessage()).replace(hours, text), e);
+        }
     }
 
     /** Returns the error text of Go's {@code time.ParseDuration} for input that {@link #parse} rejects. */

@@ -95,6 +95,7 @@ class GoDurationTest {
         assertThat(GoDuration.parseWithDays("7d")).hasDays(7);
         assertThat(GoDuration.parseWithDays("1.5d30m")).hasMinutes(36 * 60 + 30);
         assertThatThrownBy(() -> GoDuration.parseWithDays("7days")).hasMessageContaining("unknown unit \"days\"");
+        assertThatThrownBy(() -> GoDuration.parseWithDays("999999d")).hasMessage("time: invalid duration \"999999d\"");
     }
 
     @Test

@@ -30,7 +30,7 @@ import picocli.CommandLine.Option;
         customSynopsis = "nightjar dev-cluster [OPTION...] [SERVER_FLAG...]",
         description = {
             "Runs a cluster in one process, for development.",
-            "The members listen on 127.0.0.1. Server flags, such as --quota-backend-bytes, apply to every member; environment variables are ignored. The log defaults to --log-level=warn --log-format=console."
+            "The members listen on 127.0.0.1. Server flags, such as --quota-backend-bytes, apply to every member; environment variables are ignored. The log defaults to --log-level=warn, and without a terminal to --log-format=console."
         },
         footer = "Run 'nightjar --help' for the server flags.")
 final class DevClusterCommand extends Subcommand {
@@ -102,7 +102,10 @@ final class DevClusterCommand extends Subcommand {
 
     /** Returns the configuration for the parsed command line. */
     DevClusterConfig config() throws StartupException {
-        Map<String, String> flags = new LinkedHashMap<>(Map.of("log-level", "warn", "log-format", "console"));
+        Map<String, String> flags = new LinkedHashMap<>(Map.of("log-level", "warn"));
+        if (!Logging.isOnTerminal()) {
+            flags.put("log-format", "console");
+        }
         flags.putAll(ServerOptions.matched(spec()));
         List<Ports> ports = ports();
         try {

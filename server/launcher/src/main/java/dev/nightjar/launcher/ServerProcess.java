@@ -157,6 +157,11 @@ final class ServerProcess {
                     Version.NIGHTJAR,
                     initialized ? "the data" : "new data",
                     config.member().dataDir().toAbsolutePath());
+            if (config.standby() != null) {
+                LOG.info(
+                        "--standby-of is {}; a standby is read-only until it is promoted",
+                        config.standby().source());
+            }
         }
         try {
             RunningServer server = launcher.start(config);
@@ -186,6 +191,9 @@ final class ServerProcess {
             logShutdown("closing etcd server");
             boolean complete = server.close().getAsBoolean();
             logShutdown("closed etcd server");
+            if (terminal) {
+                LOG.info("stopped");
+            }
             if (!complete) {
                 exit.accept(Main.EXIT_FAILURE);
                 return;

@@ -129,7 +129,7 @@ public final class Ctl {
         int code = report(failure, console);
         if (failure.getCause() instanceof StatusRuntimeException cause
                 && RpcErrors.isConnectTimeout(cause.getStatus())) {
-            boolean tls = context.endpoints().contains("https://");
+            boolean tls = context.requiresTls() || context.endpoints().contains("https://");
             console.err()
                     .print("No connection to " + context.endpoints() + ": is a server running there"
                             + (tls

@@ -25,10 +25,14 @@ public final class ClusterNoiseFilter extends Filter<ILoggingEvent> {
 
     private static final String BOOTSTRAP_PROBE = "failed to get cluster response";
     private static final String PEER_PROBE = "prober detected unhealthy status";
+
+    /** A follower learns of a new read replica a moment after the leader. */
+    private static final String UNKNOWN_PEER = "rejected unknown peer";
+
     private static final String LATE_HEARTBEAT = "leader failed to send out heartbeat on time";
 
     /** Other failures of the peer probe, such as a rejected certificate, explain why a cluster does not start. */
-    private static final Pattern PEER_NOT_UP = Pattern.compile("still starting|refused|timed out");
+    private static final Pattern PEER_NOT_UP = Pattern.compile("still starting|refused|timed out|does not know");
 
     private volatile Phase phase = Phase.STARTING;
 
@@ -49,6 +53,7 @@ public final class ClusterNoiseFilter extends Filter<ILoggingEvent> {
 
     private static boolean isPeerNotUp(ILoggingEvent event) {
         return BOOTSTRAP_PROBE.equals(event.getMessage())
+                || UNKNOWN_PEER.equals(event.getMessage())
                 || (PEER_PROBE.equals(event.getMessage())
                         && PEER_NOT_UP
                                 .matcher(String.valueOf(event.getKeyValuePairs()))

@@ -83,10 +83,14 @@ public final class Logging {
                 }));
     }
 
-    /** Returns the format that {@link #start} uses. Only the start script knows whether a person reads standard error. */
+    /** Returns whether a person reads standard error, which only the start script knows. */
+    public static boolean isOnTerminal() {
+        return Boolean.getBoolean("nightjar.terminal");
+    }
+
+    /** Returns the format that {@link #start} uses. */
     public static ServerConfig.LogFormat formatOf(ServerConfig.Log config) {
-        boolean terminal =
-                Boolean.getBoolean("nightjar.terminal") && config.outputs().equals(List.of("stderr"));
+        boolean terminal = isOnTerminal() && config.outputs().equals(List.of("stderr"));
         return config.format() == ServerConfig.LogFormat.TERMINAL && !terminal
                 ? ServerConfig.LogFormat.JSON
                 : config.format();
@@ -146,9 +150,10 @@ public final class Logging {
         context.getLogger("software.amazon.awssdk").setLevel(Level.OFF);
         context.getLogger("sun.net.www").setLevel(Level.OFF);
         if (formatOf(config) == ServerConfig.LogFormat.TERMINAL && config.level() == LogLevel.INFO) {
-            // Their routine lines repeat what the summary of the start says.
+            // Their routine lines add nothing to the summary of the start.
             context.getLogger("dev.nightjar.server.node.datadir.NodeFiles").setLevel(Level.WARN);
             context.getLogger("dev.nightjar.server.rpc.admin.HealthService").setLevel(Level.WARN);
+            context.getLogger("dev.nightjar.server.integrity.Scrubber").setLevel(Level.WARN);
         }
         for (String output : config.outputs()) {
             root.addAppender(appender(context, config, output));

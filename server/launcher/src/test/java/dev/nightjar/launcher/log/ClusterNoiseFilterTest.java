@@ -20,6 +20,7 @@ class ClusterNoiseFilterTest {
     @CsvSource(delimiter = '|', textBlock = """
     STARTING | dev.nightjar.server.peer.A | prober detected unhealthy status | Connection refused | DENY
     STARTING | dev.nightjar.server.peer.A | prober detected unhealthy status | bad certificate    | NEUTRAL
+    STARTING | dev.nightjar.server.node.A | rejected unknown peer            | ''                 | DENY
     STARTING | com.alipay.sofa.jraft.A    | PreVote failed                   | ''                 | DENY
     STARTING | dev.nightjar.core.A        | truncated a torn write           | ''                 | NEUTRAL
     RUNNING  | dev.nightjar.server.peer.A | prober detected unhealthy status | Connection refused | NEUTRAL

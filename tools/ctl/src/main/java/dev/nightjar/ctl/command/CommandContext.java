@@ -193,6 +193,11 @@ public final class CommandContext {
         return String.join(",", endpoints);
     }
 
+    /** Returns whether {@code --insecure-transport=false} is set. */
+    public boolean requiresTls() {
+        return !insecureTransport;
+    }
+
     /** Opens a connection that fails over across all endpoints. */
     public Connection connect() {
         return Connection.open(connectionOptions());
