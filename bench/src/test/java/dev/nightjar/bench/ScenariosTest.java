@@ -319,7 +319,7 @@ class ScenariosTest {
                 List.of(nightjar),
                 Scale.QUICK,
                 1,
-                new ResultWriter(directory, Map.of(), Map.of()),
+                new ResultWriter(directory, Map.of(), Map.of(nightjar.label(), "test")),
                 new PrintWriter(output));
     }
 

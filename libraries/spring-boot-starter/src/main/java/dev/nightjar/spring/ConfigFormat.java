@@ -89,7 +89,7 @@ record ConfigFormat(String dataFormat) {
         }
         documents.sort(Comparator.comparing((KeyValue entry) -> keyOf(entry).startsWith(path))
                 .thenComparing(entry -> StringUtils.stripFilenameExtension(keyOf(entry)) + ".")
-                .thenComparing(entry -> EXTENSIONS.indexOf(extension(keyOf(entry)))));
+                .thenComparingInt(entry -> EXTENSIONS.indexOf(extension(keyOf(entry)))));
         documents.forEach(entry -> sources.addAll(parseDocument(location, entry)));
         if (!properties.isEmpty()) {
             sources.add(toSource(location.toString(), properties));

@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -37,7 +38,12 @@ class SameAsFilesTest {
     /** The application's own file has an encrypted value, which an import may override. */
     private static final String LOCAL = "app.password=" + encrypt("local") + "\napp.name=local\n";
 
-    record Settings(Integer maxSize, String name, String password, List<String> hosts, Map<String, String> labels) {}
+    record Settings(
+            @Nullable Integer maxSize,
+            String name,
+            String password,
+            @Nullable List<String> hosts,
+            @Nullable Map<String, String> labels) {}
 
     /** The expected value is what Spring makes of the files; {@code shown} only proves that the case tests something. */
     record Case(String name, List<String> imports, String arguments, Map<String, String> documents, String shown) {
