@@ -148,6 +148,9 @@ class RevertTest {
         assertThat(state()).isEqualTo(Map.of("app/1", "old", "app/10", "new", "app/3", "old"));
         assertThat(api.revision()).isEqualTo(bad + 1);
         assertThat(ctl("revert -y --keys --to " + good).err()).contains("needs one or more keys");
+        assertThat(ctl("revert -y --keys app/1 app/10 --exclude app/1 --to " + good)
+                        .err())
+                .contains("cannot be used with --keys");
     }
 
     @Test
@@ -254,7 +257,7 @@ class RevertTest {
 
         assertThat(run.out())
                 .contains("! \"app/ended\" is not reverted, because its lease has ended", "keys with a lease: 1.");
-        assertThat(run.err()).contains("keys whose lease has ended cannot be reverted; 1 of 2 keys");
+        assertThat(run.err()).contains("keys whose lease has ended cannot be reverted; 1 of 2 keys", "with --exclude");
         assertThat(run.code()).isEqualTo(1);
         assertThat(keys()).extracting(KeyValue::getLease).containsExactly(live);
         assertThat(ctl("revert app/ -y --exclude app/ended --to " + good).code())

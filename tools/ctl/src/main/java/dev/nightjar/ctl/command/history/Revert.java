@@ -206,13 +206,15 @@ final class Revert implements Closeable {
 
     private void requireComplete() {
         if (written < puts + deletes) {
-            String reason = denied ? "permission denied" : "some keys were left; see --overwrite and --exclude";
+            String flags = prefix == null ? "--overwrite" : "--overwrite and --exclude";
+            String reason = denied ? "permission denied" : "some keys were left; see " + flags;
             String retry = denied ? "as a user with write permission for the denied keys" : "for a new plan";
             throw new CtlException(ExitCode.ERROR, incomplete(reason, retry, written > 0));
         }
         if (skipped > 0) {
             String reason = "keys whose lease has ended cannot be reverted";
-            throw new CtlException(ExitCode.ERROR, incomplete(reason, "without those keys", written > 0));
+            String retry = prefix == null ? "without those keys" : "with --exclude for those keys";
+            throw new CtlException(ExitCode.ERROR, incomplete(reason, retry, written > 0));
         }
     }
 

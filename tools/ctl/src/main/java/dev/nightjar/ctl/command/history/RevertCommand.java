@@ -86,7 +86,10 @@ public final class RevertCommand extends CtlCommand {
             throw CtlException.badArguments("--max-txn-ops must be positive");
         }
         for (String exclusion : excluded) {
-            if (prefix != null && !exclusion.startsWith(prefix)) {
+            if (prefix == null) {
+                throw CtlException.badArguments("--exclude needs a prefix, and cannot be used with --keys");
+            }
+            if (!exclusion.startsWith(prefix)) {
                 throw CtlException.badArguments("--exclude=" + exclusion + " does not start with the prefix " + prefix);
             }
         }
