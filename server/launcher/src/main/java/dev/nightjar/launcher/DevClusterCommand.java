@@ -103,10 +103,10 @@ final class DevClusterCommand extends Subcommand {
     /** Returns the configuration for the parsed command line. */
     DevClusterConfig config() throws StartupException {
         Map<String, String> flags = new LinkedHashMap<>(Map.of("log-level", "warn"));
-        if (!Logging.isOnTerminal()) {
-            flags.put("log-format", "console");
-        }
         flags.putAll(ServerOptions.matched(spec()));
+        if (!Logging.isOnTerminal() || flags.containsKey("log-outputs")) {
+            flags.putIfAbsent("log-format", "console");
+        }
         List<Ports> ports = ports();
         try {
             return new DevClusterConfig(

@@ -8,7 +8,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.verify.driver.Commands;
 import dev.nightjar.verify.driver.Installation;
+import dev.nightjar.verify.driver.ProcessOutput;
 import dev.nightjar.verify.driver.ServerUnderTest;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -21,21 +23,60 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Tests that a person at a terminal gets plain lines, and everybody else JSON. */
 @Tag("operations")
 class TerminalLogTest {
+    private static final String PLAIN_LINE = "\\d\\d:\\d\\d:\\d\\d [^{]*";
+
     @TempDir
     Path directory;
 
     @Test
-    void start_is_a_few_plain_lines() {
+    void start_and_stop_are_a_few_plain_lines() {
         try (ServerUnderTest server = Installation.newServer(directory, List.of())) {
             server.startOnTerminal();
             server.output().await("/console/", ServerUnderTest.START_TIMEOUT);
 
             assertThat(server.output().lines())
-                    .allMatch(line -> line.matches("\\d\\d:\\d\\d:\\d\\d [^{]*"))
+                    .allMatch(line -> line.matches(PLAIN_LINE))
                     .filteredOn(line -> !line.contains(" warn: "))
                     .hasSizeLessThan(6)
                     .anyMatch(line -> line.contains(server.dataDirectory().toString()))
                     .anyMatch(line -> line.contains("requests on http://" + server.endpoint()));
+
+            var _ = server.terminate();
+            assertThat(server.output().lines())
+                    .last()
+                    .asString()
+                    .matches(PLAIN_LINE)
+                    .endsWith(" stopped");
+        }
+    }
+
+    @Test
+    void standby_names_its_source() {
+        try (ServerUnderTest server = Installation.newServer(directory, List.of("--standby-of=http://127.0.0.1:1"))) {
+            server.launchOnTerminal();
+
+            assertThat(server.output().await("read-only until it is promoted", ServerUnderTest.START_TIMEOUT))
+                    .matches(PLAIN_LINE)
+                    .contains("127.0.0.1:1");
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"'', " + PLAIN_LINE, "--log-outputs=stdout, [^{]*\\tinfo\\t.*"})
+    void dev_cluster_logs_no_json(String flag, String format) throws IOException {
+        String command = "exec %s dev-cluster --members=1 --base-port=0 --log-level=info %s"
+                .formatted(Installation.script(), flag);
+        Process terminal = new ProcessBuilder("script", "--quiet", "--command", command, "/dev/null")
+                .directory(directory.toFile())
+                .start();
+        try {
+            ProcessOutput output = new ProcessOutput(terminal, directory.resolve("terminal.log"));
+
+            assertThat(output.await("added member", ServerUnderTest.START_TIMEOUT))
+                    .matches(format);
+        } finally {
+            terminal.descendants().forEach(ProcessHandle::destroyForcibly);
+            var _ = terminal.onExit().join();
         }
     }
 
