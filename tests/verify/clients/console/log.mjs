@@ -16,11 +16,11 @@ const revisions = (page, count) => page.locator('footer').getByText(new RegExp(`
 const prefix = (name) => ({ key: base64(`${name}/`), range_end: base64(`${name}0`) });
 
 /** Runs the command that the open row shows. */
-async function undo(page) {
+async function undo(page, password = '') {
   const command = await page.locator('.command').textContent();
   const PATH = path.dirname(process.argv[3]) + path.delimiter + process.env.PATH;
   const env = { ...process.env, PATH, ETCDCTL_DIAL_TIMEOUT: '60s', ETCDCTL_COMMAND_TIMEOUT: '60s' };
-  execFileSync('bash', ['-c', command.replaceAll(' revert ', ' revert --yes ')], { env });
+  execFileSync('bash', ['-c', command.replaceAll(' revert ', ' revert --yes ')], { env, input: `${password}\n` });
 }
 
 browserTest('a_prefix_that_was_deleted_earlier_is_found_and_brought_back', async (page) => {
@@ -67,6 +67,15 @@ browserTest('the_command_leaves_other_keys_alone', async (page) => {
   await undo(page);
   const count = async (key) => (await call('/v3/kv/range', { key: base64(key) })).count ?? '0';
   assert.deepEqual(await Promise.all(['/left/a', '/right/b', '/left/a2'].map(count)), ['0', '0', '1']);
+});
+
+browserTest('a_deleted_key_that_had_a_lease_says_so', async (page) => {
+  const { ID } = await call('/v3/lease/grant', { TTL: 600 });
+  await call('/v3/kv/put', { key: base64('/leased'), lease: ID });
+  await call('/v3/lease/revoke', { ID });
+  await page.goto('#/log?prefix=/leased');
+  await change(page, 'Deleted').click();
+  await page.getByText('The key had a lease').waitFor();
 });
 
 browserTest('a_huge_revision_is_not_read_to_its_end', async (page) => {
@@ -134,4 +143,21 @@ browserTest('a_user_sees_the_changes_of_all_permitted_ranges_in_order', async (p
   assert.deepEqual(await page.locator('.author').allTextContents(), ['root', 'root']);
   await page.getByText('Limited by your roles').waitFor();
   await page.getByText('Authors need write permission').waitFor();
+});
+
+browserTest('a_user_with_a_permission_for_one_key_can_undo_its_change', async (page) => {
+  const root = (await call('/v3/auth/authenticate', { name: 'root', password: 'root' })).token;
+  const key = base64('/bob');
+  await call('/v3/auth/role/add', { name: 'bob' }, root);
+  await call('/v3/auth/role/grant', { name: 'bob', perm: { permType: 'READWRITE', key } }, root);
+  await call('/v3/auth/user/add', { name: 'bob', password: 'bob' }, root);
+  await call('/v3/auth/user/grant', { user: 'bob', role: 'bob' }, root);
+  await put('/bob', 'good', root);
+  const revision = await put('/bob', 'bad', root);
+
+  await page.goto('#/log');
+  await logIn(page, 'bob');
+  await change(page, `rev ${revision}\\b`).click();
+  await undo(page, 'bob');
+  assert.equal((await call('/v3/kv/range', { key }, root)).kvs[0].value, base64('good'));
 });

@@ -91,7 +91,8 @@ class TlsTest {
         assertThat(get(authority(), "--insecure-transport=false", "--debug", "--command-timeout=5s"))
                 .isNotZero();
         assertThat(ctl.err.text())
-                .contains("debug: " + authority() + " etcdserverpb.KV/Range", "SSLHandshakeException");
+                .contains("debug: " + authority() + " etcdserverpb.KV/Range", "SSLHandshakeException")
+                .contains("does this client trust its certificate?");
     }
 
     @Test
