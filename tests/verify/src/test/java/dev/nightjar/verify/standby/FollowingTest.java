@@ -78,6 +78,8 @@ class FollowingTest {
         writes.run(200);
         ApiClient standby = fixture.startStandby(1, standbyOf(source)).api(0);
         awaitEqualHashes(etcd, standby);
+        // A compaction during the standby's own comparison would put it off for a minute.
+        awaitStatus(standby, status -> status.getVerifiedRevision() > 0);
 
         long first = etcd.put("first", "");
         RevisionLog original = fixture.own(new RevisionLog(etcd, first));
@@ -94,7 +96,6 @@ class FollowingTest {
 
         awaitEqualHashes(etcd, standby);
         RevisionLog.assertConsistent(List.of(original, copy), writes.compactedRevision());
-        assertThat(status(standby).getVerifiedRevision()).isPositive();
         assertThat(promote(standby).getState()).isEqualTo(State.PROMOTED);
         assertFenced(etcd);
     }
