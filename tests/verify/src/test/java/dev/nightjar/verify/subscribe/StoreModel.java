@@ -39,11 +39,11 @@ final class StoreModel {
     private final SortedMap<ByteString, KeyValue> staged = new TreeMap<>(KEY_ORDER);
     private long compactedRevision;
 
-    /** A position that a token stands for. */
-    record Position(SubscribeRequest subscribed, long revision) {}
+    /** Requests that divide the same keys into different ranges receive the same text. */
+    private record Token(String text, SubscribeRequest subscribed) {}
 
-    /** The tokens that describe a prefix of this history. */
-    private final Map<String, Position> tokens = new HashMap<>();
+    /** The revisions of the tokens that describe a prefix of this history. */
+    private final Map<Token, Long> tokens = new HashMap<>();
 
     /** Creates the model of a store that is empty at {@code revision}, and compacted up to it. */
     StoreModel(long revision) {
@@ -63,13 +63,13 @@ final class StoreModel {
         compactedRevision = revision;
     }
 
-    void addToken(String token, Position position) {
-        tokens.put(token, position);
+    void addToken(String token, SubscribeRequest subscribed, long revision) {
+        tokens.put(new Token(token, subscribed), revision);
     }
 
-    @Nullable
-    Position positionOf(String token) {
-        return tokens.get(token);
+    /** Returns 0 unless this request has received the token in this history. */
+    long revisionOf(String token, SubscribeRequest subscribed) {
+        return tokens.getOrDefault(new Token(token, subscribed), 0L);
     }
 
     void forgetTokens() {
@@ -79,7 +79,7 @@ final class StoreModel {
     /** Returns an action that rolls the model back to its current state. */
     Runnable checkpoint() {
         NavigableMap<Long, Revision> saved = new TreeMap<>(revisions);
-        Set<String> savedTokens = Set.copyOf(tokens.keySet());
+        Set<Token> savedTokens = Set.copyOf(tokens.keySet());
         long compacted = compactedRevision;
         return () -> {
             revisions.clear();

@@ -65,8 +65,7 @@ final class StreamChecker {
                 .toList();
         this.model = model;
         this.situations = situations;
-        StoreModel.Position position = model.positionOf(request.getResumeToken());
-        this.revision = position != null && position.subscribed().equals(this.request) ? position.revision() : 0;
+        this.revision = model.revisionOf(request.getResumeToken(), this.request);
         this.revisionAtRequest = model.revision();
         this.diverged = revision == 0 && !request.getResumeToken().isEmpty();
     }
@@ -82,7 +81,7 @@ final class StreamChecker {
                 .as("resume_token is absent")
                 .isEqualTo(resumeRevision == 0);
         if (resumeRevision != 0) {
-            model.addToken(response.getResumeToken(), new StoreModel.Position(request, resumeRevision));
+            model.addToken(response.getResumeToken(), request, resumeRevision);
         }
         switch (response.getKindCase()) {
             case RESET -> onReset(response.getReset().getReason(), resumeRevision);
