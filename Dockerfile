@@ -6,7 +6,7 @@ RUN apt-get update \
     && apt-get install --yes --no-install-recommends golang-go \
     && rm -rf /var/lib/apt/lists/*
 # The image has the version of etcdctl and etcdutl that the tests use.
-COPY packaging/etcd-tools tests/verify/clients/peers/go.mod tests/verify/clients/peers/go.sum /src/
+COPY packaging/etcd-tools tests/integration/clients/peers/go.mod tests/integration/clients/peers/go.sum /src/
 RUN --mount=type=cache,target=/root/go --mount=type=cache,target=/root/.cache/go-build /src/etcd-tools /src /opt/etcd
 
 FROM eclipse-temurin:25-jdk-noble AS build

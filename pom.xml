@@ -22,18 +22,23 @@
     <module>common/fs</module>
     <module>server/wire</module>
     <module>server/consensus</module>
-    <module>server/core</module>
+    <module>server/mvcc</module>
+    <module>server/watch</module>
+    <module>server/state</module>
     <module>server/backup</module>
     <module>server/standby</module>
     <module>server/gateway</module>
     <module>server/console</module>
-    <module>server/server</module>
+    <module>server/config</module>
+    <module>server/node</module>
+    <module>server/services</module>
+    <module>server/member</module>
     <module>tools/cli-support</module>
     <module>server/launcher</module>
     <module>server/testkit</module>
     <module>build-support/published</module>
-    <module>libraries/store</module>
-    <module>libraries/rpc</module>
+    <module>libraries/api</module>
+    <module>libraries/client-core</module>
     <module>libraries/client</module>
     <module>libraries/embedded</module>
     <module>libraries/runtime</module>
@@ -41,7 +46,7 @@
     <module>libraries/spring-boot-starter</module>
     <module>tools/ctl</module>
     <module>bench</module>
-    <module>tests/verify</module>
+    <module>tests/integration</module>
   </modules>
 
   <properties>
@@ -71,6 +76,25 @@
     <aws-sdk.version>2.59.7</aws-sdk.version>
     <tink.version>1.24.0</tink.version>
     <opentelemetry.version>1.68.0</opentelemetry.version>
+
+    <!-- What every shaded jar leaves out of JRaft: the classes that server/consensus replaces or generates again, the
+         registration of the default transport, and the resources that only the replaced classes need. -->
+    <jraft.replaced>
+      com/alipay/sofa/jraft/NodeManager.class,
+      com/alipay/sofa/jraft/rpc/ProtobufMsgFactory.class,
+      com/alipay/sofa/jraft/rpc/RpcUtils.class,
+      com/alipay/sofa/jraft/util/LogExceptionHandler*,
+      com/alipay/sofa/jraft/util/NamedThreadFactory*,
+      com/alipay/sofa/jraft/util/SignalHelper*,
+      com/alipay/sofa/jraft/util/SystemPropertyUtil*,
+      com/alipay/sofa/jraft/util/ThreadPoolsFactory*,
+      com/alipay/sofa/jraft/**/*Outter*,
+      com/alipay/sofa/jraft/rpc/CliRequests*,
+      com/alipay/sofa/jraft/rpc/RpcRequests*,
+      META-INF/services/com.alipay.sofa.jraft.rpc.RaftRpcFactory,
+      META-INF/services/com.alipay.sofa.jraft.util.JRaftSignalHandler,
+      raft.desc
+    </jraft.replaced>
 
     <!-- The console's libraries. server/console/src/main/resources/dev/nightjar/console/files.properties repeats these versions. -->
     <lit-html.version>3.3.2</lit-html.version>
@@ -159,6 +183,13 @@
       </dependency>
       <dependency>
         <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-fs</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+        <scope>test</scope>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
         <artifactId>nightjar-wire</artifactId>
         <version>${project.version}</version>
       </dependency>
@@ -177,7 +208,24 @@
       </dependency>
       <dependency>
         <groupId>dev.nightjar</groupId>
-        <artifactId>nightjar-core</artifactId>
+        <artifactId>nightjar-mvcc</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-mvcc</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+        <scope>test</scope>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-watch</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-state</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -202,7 +250,29 @@
       </dependency>
       <dependency>
         <groupId>dev.nightjar</groupId>
-        <artifactId>nightjar-server</artifactId>
+        <artifactId>nightjar-config</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-node</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-node</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+        <scope>test</scope>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-services</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-member</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -222,12 +292,12 @@
       </dependency>
       <dependency>
         <groupId>dev.nightjar</groupId>
-        <artifactId>nightjar-store</artifactId>
+        <artifactId>nightjar-api</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
         <groupId>dev.nightjar</groupId>
-        <artifactId>nightjar-rpc</artifactId>
+        <artifactId>nightjar-client-core</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -547,26 +617,7 @@
               </filter>
               <filter>
                 <artifact>com.alipay.sofa:jraft-core</artifact>
-                <excludes>
-                  <!-- Registers JRaft's default transport, which is not on the class path. Nightjar registers its own. -->
-                  <exclude>META-INF/services/com.alipay.sofa.jraft.rpc.RaftRpcFactory</exclude>
-                  <!-- The consensus module has replacements for these classes. -->
-                  <exclude>com/alipay/sofa/jraft/NodeManager.class</exclude>
-                  <exclude>com/alipay/sofa/jraft/rpc/ProtobufMsgFactory.class</exclude>
-                  <exclude>com/alipay/sofa/jraft/rpc/RpcUtils.class</exclude>
-                  <exclude>com/alipay/sofa/jraft/util/LogExceptionHandler*</exclude>
-                  <exclude>com/alipay/sofa/jraft/util/NamedThreadFactory*</exclude>
-                  <exclude>com/alipay/sofa/jraft/util/SignalHelper*</exclude>
-                  <exclude>com/alipay/sofa/jraft/util/SystemPropertyUtil*</exclude>
-                  <exclude>com/alipay/sofa/jraft/util/ThreadPoolsFactory*</exclude>
-                  <!-- The consensus module regenerates these classes. -->
-                  <exclude>com/alipay/sofa/jraft/**/*Outter*</exclude>
-                  <exclude>com/alipay/sofa/jraft/rpc/CliRequests*</exclude>
-                  <exclude>com/alipay/sofa/jraft/rpc/RpcRequests*</exclude>
-                  <!-- Needed only by the replaced classes. -->
-                  <exclude>META-INF/services/com.alipay.sofa.jraft.util.JRaftSignalHandler</exclude>
-                  <exclude>raft.desc</exclude>
-                </excludes>
+                <excludes>${jraft.replaced}</excludes>
               </filter>
             </filters>
           </configuration>

@@ -35,8 +35,8 @@ jobs:
 
       - uses: actions/setup-go@v6
         with:
-          go-version-file: tests/verify/clients/peers/go.mod
-          cache-dependency-path: tests/verify/clients/*/go.sum
+          go-version-file: tests/integration/clients/peers/go.mod
+          cache-dependency-path: tests/integration/clients/*/go.sum
 
       - run: ./check --full
 
@@ -48,7 +48,7 @@ jobs:
           path: |
             target/check.log
             **/target/surefire-reports
-            tests/verify/target/servers/**/*.log
+            tests/integration/target/servers/**/*.log
           retention-days: 14
 
   list-suites:
@@ -85,7 +85,7 @@ jobs:
 
       - uses: actions/setup-go@v6
         with:
-          go-version-file: tests/verify/clients/peers/go.mod
+          go-version-file: tests/integration/clients/peers/go.mod
           cache: false
 
       - uses: mamba-org/setup-micromamba@v2
@@ -105,8 +105,8 @@ jobs:
           path: |
             target/check-*.log
             **/target/surefire-reports
-            tests/verify/target/servers/**/*.log
-            tests/verify/target/fuzz
+            tests/integration/target/servers/**/*.log
+            tests/integration/target/fuzz
           retention-days: 14
 
   # Many other tests read procfs or run Linux tools.
@@ -143,7 +143,7 @@ jobs:
           ${{ matrix.nightjar }} ctl get greeting | grep hello
 
       - name: Run the storage and cluster tests
-        run: ${{ matrix.mvnw }} -B -Dgroups=platform -pl server/server -am package
+        run: ${{ matrix.mvnw }} -B -Dgroups=platform -pl server/member -am package
 
       - name: Run the JUnit extension on Java 25 and 17
         run: |

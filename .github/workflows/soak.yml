@@ -24,7 +24,7 @@ jobs:
 
       - uses: actions/setup-go@v6
         with:
-          go-version-file: tests/verify/clients/peers/go.mod
+          go-version-file: tests/integration/clients/peers/go.mod
           cache: false
 
       - uses: mamba-org/setup-micromamba@v2
@@ -44,6 +44,6 @@ jobs:
           path: |
             target/check.log
             **/target/surefire-reports
-            tests/verify/target/servers/**/*.log
-            tests/verify/target/fuzz
+            tests/integration/target/servers/**/*.log
+            tests/integration/target/fuzz
           retention-days: 30

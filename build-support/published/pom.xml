@@ -51,7 +51,7 @@
                   <!-- Keeps the libraries out of the host's java.util.logging. -->
                   <relocation>
                     <pattern>java.util.logging.Logger</pattern>
-                    <shadedPattern>dev.nightjar.internal.log.JulLogger</shadedPattern>
+                    <shadedPattern>dev.nightjar.internal.logging.JulLogger</shadedPattern>
                   </relocation>
                   <!-- Properties, environment variables and resources that configure the host's copy of a library. -->
                   <relocation>
@@ -67,16 +67,20 @@
                     <shadedPattern>dev$2nightjar$2internal$2$1</shadedPattern>
                   </relocation>
                   <relocation>
-                    <pattern>dev.nightjar.api.</pattern>
-                    <shadedPattern>${nightjar.relocated}.api.</shadedPattern>
+                    <pattern>dev.nightjar.proto.</pattern>
+                    <shadedPattern>${nightjar.relocated}.proto.</shadedPattern>
                   </relocation>
                   <relocation>
-                    <pattern>dev.nightjar.common.</pattern>
-                    <shadedPattern>${nightjar.relocated}.common.</shadedPattern>
+                    <pattern>dev.nightjar.base.</pattern>
+                    <shadedPattern>${nightjar.relocated}.base.</shadedPattern>
                   </relocation>
                   <relocation>
-                    <pattern>dev.nightjar.rpc.</pattern>
-                    <shadedPattern>${nightjar.relocated}.rpc.</shadedPattern>
+                    <pattern>dev.nightjar.fs.</pattern>
+                    <shadedPattern>${nightjar.relocated}.fs.</shadedPattern>
+                  </relocation>
+                  <relocation>
+                    <pattern>dev.nightjar.clientcore.</pattern>
+                    <shadedPattern>${nightjar.relocated}.clientcore.</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>dev.nightjar.wire.</pattern>
@@ -87,8 +91,16 @@
                     <shadedPattern>${nightjar.relocated}.consensus.</shadedPattern>
                   </relocation>
                   <relocation>
-                    <pattern>dev.nightjar.core.</pattern>
-                    <shadedPattern>${nightjar.relocated}.core.</shadedPattern>
+                    <pattern>dev.nightjar.mvcc.</pattern>
+                    <shadedPattern>${nightjar.relocated}.mvcc.</shadedPattern>
+                  </relocation>
+                  <relocation>
+                    <pattern>dev.nightjar.watch.</pattern>
+                    <shadedPattern>${nightjar.relocated}.watch.</shadedPattern>
+                  </relocation>
+                  <relocation>
+                    <pattern>dev.nightjar.state.</pattern>
+                    <shadedPattern>${nightjar.relocated}.state.</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>dev.nightjar.backup.</pattern>
@@ -103,8 +115,20 @@
                     <shadedPattern>${nightjar.relocated}.gateway.</shadedPattern>
                   </relocation>
                   <relocation>
-                    <pattern>dev.nightjar.server.</pattern>
-                    <shadedPattern>${nightjar.relocated}.server.</shadedPattern>
+                    <pattern>dev.nightjar.config.</pattern>
+                    <shadedPattern>${nightjar.relocated}.config.</shadedPattern>
+                  </relocation>
+                  <relocation>
+                    <pattern>dev.nightjar.node.</pattern>
+                    <shadedPattern>${nightjar.relocated}.node.</shadedPattern>
+                  </relocation>
+                  <relocation>
+                    <pattern>dev.nightjar.services.</pattern>
+                    <shadedPattern>${nightjar.relocated}.services.</shadedPattern>
+                  </relocation>
+                  <relocation>
+                    <pattern>dev.nightjar.member.</pattern>
+                    <shadedPattern>${nightjar.relocated}.member.</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>dev.nightjar.embedded.</pattern>

@@ -24,7 +24,7 @@
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-store</artifactId>
+      <artifactId>nightjar-api</artifactId>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
@@ -67,7 +67,7 @@
               <minimizeJar>true</minimizeJar>
               <artifactSet>
                 <excludes>
-                  <exclude>dev.nightjar:nightjar-store</exclude>
+                  <exclude>dev.nightjar:nightjar-api</exclude>
                   <exclude>org.slf4j:slf4j-api</exclude>
                   <!-- Annotations -->
                   <exclude>org.jspecify:jspecify</exclude>
@@ -120,7 +120,7 @@
       <dependencies>
         <dependency>
           <groupId>dev.nightjar</groupId>
-          <artifactId>nightjar-rpc</artifactId>
+          <artifactId>nightjar-client-core</artifactId>
         </dependency>
       </dependencies>
     </profile>

@@ -21,7 +21,7 @@
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-store</artifactId>
+      <artifactId>nightjar-api</artifactId>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
@@ -74,7 +74,7 @@
               <minimizeJar>true</minimizeJar>
               <artifactSet>
                 <excludes>
-                  <exclude>dev.nightjar:nightjar-store</exclude>
+                  <exclude>dev.nightjar:nightjar-api</exclude>
                   <!-- Native code -->
                   <exclude>io.netty:netty-tcnative-*</exclude>
                   <exclude>io.netty:netty-transport-*-epoll</exclude>
@@ -93,22 +93,7 @@
               <filters combine.children="append">
                 <filter>
                   <artifact>com.alipay.sofa:jraft-core</artifact>
-                  <excludes>
-                    <exclude>META-INF/services/*.RaftRpcFactory</exclude>
-                    <exclude>com/alipay/sofa/jraft/rpc/impl/Bolt*</exclude>
-                    <!-- Replaced by the consensus module; keep this list in sync with the root POM. -->
-                    <exclude>com/alipay/sofa/jraft/NodeManager.class</exclude>
-                    <exclude>com/alipay/sofa/jraft/rpc/ProtobufMsgFactory.class</exclude>
-                    <exclude>com/alipay/sofa/jraft/rpc/RpcUtils.class</exclude>
-                    <exclude>com/alipay/sofa/jraft/util/LogExceptionHandler*</exclude>
-                    <exclude>com/alipay/sofa/jraft/util/NamedThreadFactory*</exclude>
-                    <exclude>com/alipay/sofa/jraft/util/SignalHelper*</exclude>
-                    <exclude>com/alipay/sofa/jraft/util/SystemPropertyUtil*</exclude>
-                    <exclude>com/alipay/sofa/jraft/util/ThreadPoolsFactory*</exclude>
-                    <exclude>com/alipay/sofa/jraft/**/*Outter*</exclude>
-                    <exclude>com/alipay/sofa/jraft/rpc/CliRequests*</exclude>
-                    <exclude>com/alipay/sofa/jraft/rpc/RpcRequests*</exclude>
-                  </excludes>
+                  <excludes>${jraft.replaced},com/alipay/sofa/jraft/rpc/impl/Bolt*</excludes>
                 </filter>
                 <filter>
                   <artifact>com.google.api.grpc:proto-google-common-protos</artifact>
@@ -122,8 +107,8 @@
                   <artifact>dev.nightjar:nightjar-backup</artifact>
                   <excludes>
                     <!-- These need the AWS SDK. -->
-                    <exclude>dev/nightjar/backup/storage/Aws*</exclude>
-                    <exclude>dev/nightjar/backup/storage/S3Bucket*</exclude>
+                    <exclude>dev/nightjar/backup/objectstore/Aws*</exclude>
+                    <exclude>dev/nightjar/backup/objectstore/S3Bucket*</exclude>
                   </excludes>
                 </filter>
                 <filter>
@@ -148,11 +133,11 @@
         </executions>
       </plugin>
       <plugin>
-        <!-- This module's API is in the store module. -->
+        <!-- This module's API is in the api module. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-javadoc-plugin</artifactId>
         <configuration>
-          <sourcepath>${project.basedir}/../store/src/main/java</sourcepath>
+          <sourcepath>${project.basedir}/../api/src/main/java</sourcepath>
         </configuration>
       </plugin>
     </plugins>
@@ -170,11 +155,11 @@
       <dependencies>
         <dependency>
           <groupId>dev.nightjar</groupId>
-          <artifactId>nightjar-server</artifactId>
+          <artifactId>nightjar-member</artifactId>
         </dependency>
         <dependency>
           <groupId>dev.nightjar</groupId>
-          <artifactId>nightjar-rpc</artifactId>
+          <artifactId>nightjar-client-core</artifactId>
         </dependency>
       </dependencies>
     </profile>

@@ -102,12 +102,17 @@
                 <exclude>dev.nightjar:nightjar-fs</exclude>
                 <exclude>dev.nightjar:nightjar-wire</exclude>
                 <exclude>dev.nightjar:nightjar-consensus</exclude>
-                <exclude>dev.nightjar:nightjar-core</exclude>
+                <exclude>dev.nightjar:nightjar-mvcc</exclude>
+                <exclude>dev.nightjar:nightjar-watch</exclude>
+                <exclude>dev.nightjar:nightjar-state</exclude>
                 <exclude>dev.nightjar:nightjar-backup</exclude>
                 <exclude>dev.nightjar:nightjar-standby</exclude>
                 <exclude>dev.nightjar:nightjar-gateway</exclude>
-                <exclude>dev.nightjar:nightjar-server</exclude>
-                <exclude>dev.nightjar:nightjar-rpc</exclude>
+                <exclude>dev.nightjar:nightjar-config</exclude>
+                <exclude>dev.nightjar:nightjar-node</exclude>
+                <exclude>dev.nightjar:nightjar-services</exclude>
+                <exclude>dev.nightjar:nightjar-member</exclude>
+                <exclude>dev.nightjar:nightjar-client-core</exclude>
                 <exclude>dev.nightjar:nightjar-testkit</exclude>
                 <exclude>dev.nightjar:nightjar-embedded:jar:unshaded:*</exclude>
               </classpathDependencyExcludes>

@@ -17,7 +17,7 @@
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-core</artifactId>
+      <artifactId>nightjar-state</artifactId>
     </dependency>
     <dependency>
       <groupId>com.google.crypto.tink</groupId>

@@ -82,9 +82,7 @@
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-fs</artifactId>
-      <version>${project.version}</version>
       <type>test-jar</type>
-      <scope>test</scope>
     </dependency>
   </dependencies>
 

@@ -17,7 +17,7 @@
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-server</artifactId>
+      <artifactId>nightjar-member</artifactId>
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>

@@ -16,11 +16,11 @@
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-core</artifactId>
+      <artifactId>nightjar-state</artifactId>
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-rpc</artifactId>
+      <artifactId>nightjar-client-core</artifactId>
     </dependency>
   </dependencies>
 </project>

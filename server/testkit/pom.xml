@@ -22,7 +22,7 @@
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-server</artifactId>
+      <artifactId>nightjar-member</artifactId>
     </dependency>
     <dependency>
       <groupId>ch.qos.logback</groupId>

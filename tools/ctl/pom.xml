@@ -21,7 +21,7 @@
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-rpc</artifactId>
+      <artifactId>nightjar-client-core</artifactId>
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>

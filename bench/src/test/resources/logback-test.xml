@@ -5,9 +5,9 @@
     </encoder>
   </appender>
   <!-- Recovery warns of every cut; tests make thousands. -->
-  <logger name="dev.nightjar.core.storage" level="ERROR"/>
+  <logger name="dev.nightjar.mvcc.storage" level="ERROR"/>
   <!-- Tests log their measurements. -->
-  <logger name="dev.nightjar.core.watch" level="INFO"/>
+  <logger name="dev.nightjar.watch" level="INFO"/>
   <root level="WARN">
     <appender-ref ref="console"/>
   </root>

@@ -83,7 +83,7 @@ final class LocalOptions {
                                 "building etcd needs Go 1.21 or later. Install it (https://go.dev/dl), or give a binary with --etcd"));
         Path binary = sourceTree.resolve("bench/target/tools/etcd").toAbsolutePath();
         out.println("Building etcd; the first time takes a few minutes.");
-        Path module = sourceTree.resolve("tests/verify/clients/peers");
+        Path module = sourceTree.resolve("tests/integration/clients/peers");
         execute(module, go.toString(), "build", "-trimpath", "-o", binary.toString(), "go.etcd.io/etcd/server/v3");
         execute(
                 module,

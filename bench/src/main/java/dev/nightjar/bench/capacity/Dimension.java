@@ -5,16 +5,16 @@
 package dev.nightjar.bench.capacity;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.AuthEnableRequest;
-import dev.nightjar.api.etcdserverpb.AuthGrpc;
-import dev.nightjar.api.etcdserverpb.AuthUserAddRequest;
-import dev.nightjar.api.etcdserverpb.AuthUserGrantRoleRequest;
-import dev.nightjar.api.etcdserverpb.AuthenticateRequest;
-import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
-import dev.nightjar.api.etcdserverpb.LeaseGrpc;
-import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
+import dev.nightjar.proto.etcdserverpb.AuthEnableRequest;
+import dev.nightjar.proto.etcdserverpb.AuthGrpc;
+import dev.nightjar.proto.etcdserverpb.AuthUserAddRequest;
+import dev.nightjar.proto.etcdserverpb.AuthUserGrantRoleRequest;
+import dev.nightjar.proto.etcdserverpb.AuthenticateRequest;
+import dev.nightjar.proto.etcdserverpb.LeaseGrantRequest;
+import dev.nightjar.proto.etcdserverpb.LeaseGrpc;
+import dev.nightjar.proto.mvccpb.KeyValue;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;

@@ -5,14 +5,14 @@
 package dev.nightjar.bench.capacity;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.LeaseGrpc;
-import dev.nightjar.api.etcdserverpb.LeaseKeepAliveRequest;
-import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
-import dev.nightjar.api.etcdserverpb.WatchGrpc;
-import dev.nightjar.api.etcdserverpb.WatchRequest;
-import dev.nightjar.api.etcdserverpb.WatchResponse;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
+import dev.nightjar.proto.etcdserverpb.LeaseGrpc;
+import dev.nightjar.proto.etcdserverpb.LeaseKeepAliveRequest;
+import dev.nightjar.proto.etcdserverpb.WatchCreateRequest;
+import dev.nightjar.proto.etcdserverpb.WatchGrpc;
+import dev.nightjar.proto.etcdserverpb.WatchRequest;
+import dev.nightjar.proto.etcdserverpb.WatchResponse;
 import io.grpc.CallOptions;
 import io.grpc.MethodDescriptor;
 import io.grpc.stub.ClientCalls;

@@ -5,8 +5,8 @@
 package dev.nightjar.bench.cluster;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.RangeRequest;
-import dev.nightjar.api.etcdserverpb.StatusResponse;
+import dev.nightjar.proto.etcdserverpb.RangeRequest;
+import dev.nightjar.proto.etcdserverpb.StatusResponse;
 import io.grpc.netty.NettyChannelBuilder;
 import java.io.IOException;
 import java.util.List;

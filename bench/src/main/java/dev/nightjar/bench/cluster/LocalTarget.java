@@ -4,8 +4,8 @@
  */
 package dev.nightjar.bench.cluster;
 
-import dev.nightjar.api.v1.AddReplicaRequest;
-import dev.nightjar.api.v1.AdminGrpc;
+import dev.nightjar.proto.v1.AddReplicaRequest;
+import dev.nightjar.proto.v1.AdminGrpc;
 import io.grpc.ChannelCredentials;
 import io.grpc.InsecureChannelCredentials;
 import java.io.BufferedReader;

@@ -4,11 +4,11 @@
  */
 package dev.nightjar.bench.cluster;
 
-import dev.nightjar.api.etcdserverpb.AuthGrpc;
-import dev.nightjar.api.etcdserverpb.AuthenticateRequest;
-import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
-import dev.nightjar.api.etcdserverpb.KVGrpc;
-import dev.nightjar.api.etcdserverpb.StatusResponse;
+import dev.nightjar.proto.etcdserverpb.AuthGrpc;
+import dev.nightjar.proto.etcdserverpb.AuthenticateRequest;
+import dev.nightjar.proto.etcdserverpb.DeleteRangeRequest;
+import dev.nightjar.proto.etcdserverpb.KVGrpc;
+import dev.nightjar.proto.etcdserverpb.StatusResponse;
 import io.grpc.ChannelCredentials;
 import io.grpc.Metadata;
 import io.grpc.StatusRuntimeException;

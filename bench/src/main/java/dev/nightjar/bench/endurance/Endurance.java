@@ -4,14 +4,14 @@
  */
 package dev.nightjar.bench.endurance;
 
-import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
-import dev.nightjar.api.etcdserverpb.SnapshotRequest;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.kv.BackupScenario;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.result.Row;
 import dev.nightjar.bench.scenario.Trial;
+import dev.nightjar.proto.etcdserverpb.MaintenanceGrpc;
+import dev.nightjar.proto.etcdserverpb.SnapshotRequest;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;

@@ -4,17 +4,17 @@
  */
 package dev.nightjar.bench.endurance;
 
-import dev.nightjar.api.etcdserverpb.ClusterGrpc;
-import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
-import dev.nightjar.api.etcdserverpb.MemberAddRequest;
-import dev.nightjar.api.etcdserverpb.MemberRemoveRequest;
-import dev.nightjar.api.etcdserverpb.MoveLeaderRequest;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.cluster.ClusterSpec;
 import dev.nightjar.bench.cluster.Member;
 import dev.nightjar.bench.kv.BackupScenario;
 import dev.nightjar.bench.scenario.Trial;
+import dev.nightjar.proto.etcdserverpb.ClusterGrpc;
+import dev.nightjar.proto.etcdserverpb.MaintenanceGrpc;
+import dev.nightjar.proto.etcdserverpb.MemberAddRequest;
+import dev.nightjar.proto.etcdserverpb.MemberRemoveRequest;
+import dev.nightjar.proto.etcdserverpb.MoveLeaderRequest;
 import io.grpc.MethodDescriptor;
 import java.io.IOException;
 import java.util.ArrayList;

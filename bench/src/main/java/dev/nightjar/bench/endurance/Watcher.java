@@ -5,14 +5,14 @@
 package dev.nightjar.bench.endurance;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
-import dev.nightjar.api.etcdserverpb.WatchGrpc;
-import dev.nightjar.api.etcdserverpb.WatchRequest;
-import dev.nightjar.api.etcdserverpb.WatchResponse;
-import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.load.Check;
+import dev.nightjar.proto.etcdserverpb.WatchCreateRequest;
+import dev.nightjar.proto.etcdserverpb.WatchGrpc;
+import dev.nightjar.proto.etcdserverpb.WatchRequest;
+import dev.nightjar.proto.etcdserverpb.WatchResponse;
+import dev.nightjar.proto.mvccpb.Event;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.Metadata;

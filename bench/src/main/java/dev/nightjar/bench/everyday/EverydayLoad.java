@@ -5,11 +5,6 @@
 package dev.nightjar.bench.everyday;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.RangeRequest;
-import dev.nightjar.api.etcdserverpb.WatchGrpc;
-import dev.nightjar.api.etcdserverpb.WatchRequest;
-import dev.nightjar.api.etcdserverpb.WatchResponse;
-import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.cluster.Delays;
@@ -17,6 +12,11 @@ import dev.nightjar.bench.kv.Dataset;
 import dev.nightjar.bench.load.Check;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.scenario.Scale;
+import dev.nightjar.proto.etcdserverpb.RangeRequest;
+import dev.nightjar.proto.etcdserverpb.WatchGrpc;
+import dev.nightjar.proto.etcdserverpb.WatchRequest;
+import dev.nightjar.proto.etcdserverpb.WatchResponse;
+import dev.nightjar.proto.mvccpb.Event;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.StreamObserver;

@@ -6,11 +6,11 @@ package dev.nightjar.bench.everyday;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
-import dev.nightjar.api.etcdserverpb.RangeResponse;
-import dev.nightjar.api.mvccpb.Event;
-import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.bench.kv.Dataset;
 import dev.nightjar.bench.load.Check;
+import dev.nightjar.proto.etcdserverpb.RangeResponse;
+import dev.nightjar.proto.mvccpb.Event;
+import dev.nightjar.proto.mvccpb.KeyValue;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.HashMap;

@@ -6,13 +6,13 @@ package dev.nightjar.bench.kv;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
-import dev.nightjar.api.etcdserverpb.RangeRequest;
-import dev.nightjar.api.etcdserverpb.RangeResponse;
-import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.load.Check;
 import dev.nightjar.bench.load.Load;
+import dev.nightjar.proto.etcdserverpb.RangeRequest;
+import dev.nightjar.proto.etcdserverpb.RangeResponse;
+import dev.nightjar.proto.mvccpb.KeyValue;
 import java.util.Arrays;
 import java.util.List;
 import java.util.SplittableRandom;

@@ -5,10 +5,10 @@
 package dev.nightjar.bench.kv;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.mvccpb.KeyValue;
-import dev.nightjar.core.mvcc.digest.HistoryDigest;
-import dev.nightjar.core.stamp.Author;
-import dev.nightjar.core.stamp.Stamp;
+import dev.nightjar.mvcc.HistoryDigest;
+import dev.nightjar.mvcc.stamp.Author;
+import dev.nightjar.mvcc.stamp.Stamp;
+import dev.nightjar.proto.mvccpb.KeyValue;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;

@@ -4,11 +4,11 @@
  */
 package dev.nightjar.bench.kv;
 
-import dev.nightjar.api.etcdserverpb.LeaseGrpc;
-import dev.nightjar.api.etcdserverpb.LeaseKeepAliveRequest;
-import dev.nightjar.api.etcdserverpb.LeaseKeepAliveResponse;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.load.Check;
+import dev.nightjar.proto.etcdserverpb.LeaseGrpc;
+import dev.nightjar.proto.etcdserverpb.LeaseKeepAliveRequest;
+import dev.nightjar.proto.etcdserverpb.LeaseKeepAliveResponse;
 import io.grpc.stub.StreamObserver;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;

@@ -4,10 +4,10 @@
  */
 package dev.nightjar.bench.kv;
 
-import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
-import dev.nightjar.api.etcdserverpb.LeaseGrpc;
-import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.bench.load.Check;
+import dev.nightjar.proto.etcdserverpb.LeaseGrantRequest;
+import dev.nightjar.proto.etcdserverpb.LeaseGrpc;
+import dev.nightjar.proto.etcdserverpb.LeaseRevokeRequest;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLongArray;

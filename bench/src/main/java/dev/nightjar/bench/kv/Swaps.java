@@ -5,10 +5,10 @@
 package dev.nightjar.bench.kv;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.RangeResponse;
-import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.load.Check;
+import dev.nightjar.proto.etcdserverpb.RangeResponse;
+import dev.nightjar.proto.mvccpb.KeyValue;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;

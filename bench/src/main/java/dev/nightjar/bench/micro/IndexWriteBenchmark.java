@@ -7,8 +7,8 @@ package dev.nightjar.bench.micro;
 import static com.google.common.base.Preconditions.checkArgument;
 import static com.google.common.base.Verify.verify;
 
-import dev.nightjar.core.mvcc.index.ChangeWord;
-import dev.nightjar.core.mvcc.index.KeyIndex;
+import dev.nightjar.mvcc.index.ChangeWord;
+import dev.nightjar.mvcc.index.KeyIndex;
 import java.util.concurrent.TimeUnit;
 import org.openjdk.jmh.annotations.Benchmark;
 import org.openjdk.jmh.annotations.BenchmarkMode;

@@ -6,12 +6,12 @@ package dev.nightjar.bench.micro;
 
 import static com.google.common.base.Verify.verify;
 
-import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.log.LogOptions;
 import dev.nightjar.consensus.log.LogRecord;
 import dev.nightjar.consensus.log.RaftLog;
+import dev.nightjar.fs.FileSystem;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -6,10 +6,10 @@ package dev.nightjar.bench.micro;
 
 import static com.google.common.base.Verify.verify;
 
-import dev.nightjar.core.range.KeyRange;
-import dev.nightjar.core.range.KeyRangeSet;
-import dev.nightjar.core.watch.match.RangeIndex;
-import dev.nightjar.core.watch.match.WatchedRange;
+import dev.nightjar.mvcc.range.KeyRange;
+import dev.nightjar.mvcc.range.KeyRangeSet;
+import dev.nightjar.watch.match.RangeIndex;
+import dev.nightjar.watch.match.WatchedRange;
 import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.bench.recovery;
 
-import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.cluster.Delays;
@@ -18,6 +17,7 @@ import dev.nightjar.bench.scenario.Scenario;
 import dev.nightjar.bench.scenario.Trial;
 import dev.nightjar.bench.watch.Watchers;
 import dev.nightjar.bench.watch.WriteTracker;
+import dev.nightjar.proto.mvccpb.KeyValue;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -4,8 +4,6 @@
  */
 package dev.nightjar.bench.standby;
 
-import dev.nightjar.api.v1.AdminGrpc;
-import dev.nightjar.api.v1.PromoteStandbyRequest;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.cluster.Delays;
@@ -17,6 +15,8 @@ import dev.nightjar.bench.scenario.Scenario;
 import dev.nightjar.bench.scenario.Trial;
 import dev.nightjar.bench.watch.Watchers;
 import dev.nightjar.bench.watch.WriteTracker;
+import dev.nightjar.proto.v1.AdminGrpc;
+import dev.nightjar.proto.v1.PromoteStandbyRequest;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;

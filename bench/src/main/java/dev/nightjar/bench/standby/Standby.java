@@ -4,8 +4,6 @@
  */
 package dev.nightjar.bench.standby;
 
-import dev.nightjar.api.etcdserverpb.HashKVRequest;
-import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.cluster.ClusterSpec;
@@ -14,6 +12,8 @@ import dev.nightjar.bench.cluster.Member;
 import dev.nightjar.bench.load.Check;
 import dev.nightjar.bench.result.Row;
 import dev.nightjar.bench.scenario.Trial;
+import dev.nightjar.proto.etcdserverpb.HashKVRequest;
+import dev.nightjar.proto.etcdserverpb.MaintenanceGrpc;
 import java.io.IOException;
 import java.time.Duration;
 

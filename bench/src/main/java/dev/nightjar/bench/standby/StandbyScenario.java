@@ -4,7 +4,6 @@
  */
 package dev.nightjar.bench.standby;
 
-import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.kv.Dataset;
@@ -16,6 +15,7 @@ import dev.nightjar.bench.scenario.Scenario;
 import dev.nightjar.bench.scenario.Trial;
 import dev.nightjar.bench.watch.Watchers;
 import dev.nightjar.bench.watch.WriteTracker;
+import dev.nightjar.proto.mvccpb.KeyValue;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.function.LongConsumer;

@@ -5,7 +5,6 @@
 package dev.nightjar.bench.topology;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.cluster.ClusterSpec;
@@ -15,6 +14,7 @@ import dev.nightjar.bench.result.Row;
 import dev.nightjar.bench.scenario.Scale;
 import dev.nightjar.bench.scenario.Scenario;
 import dev.nightjar.bench.scenario.Trial;
+import dev.nightjar.proto.etcdserverpb.StatusResponse;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;

@@ -4,12 +4,6 @@
  */
 package dev.nightjar.bench.topology;
 
-import dev.nightjar.api.etcdserverpb.ClusterGrpc;
-import dev.nightjar.api.etcdserverpb.MemberRemoveRequest;
-import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
-import dev.nightjar.api.v1.SubscribeRequest;
-import dev.nightjar.api.v1.SubscribeResponse;
-import dev.nightjar.api.v1.SubscriptionGrpc;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.cluster.ClusterSpec;
@@ -24,6 +18,12 @@ import dev.nightjar.bench.scenario.Scenario;
 import dev.nightjar.bench.scenario.Trial;
 import dev.nightjar.bench.watch.Watchers;
 import dev.nightjar.bench.watch.WriteTracker;
+import dev.nightjar.proto.etcdserverpb.ClusterGrpc;
+import dev.nightjar.proto.etcdserverpb.MemberRemoveRequest;
+import dev.nightjar.proto.etcdserverpb.WatchCreateRequest;
+import dev.nightjar.proto.v1.SubscribeRequest;
+import dev.nightjar.proto.v1.SubscribeResponse;
+import dev.nightjar.proto.v1.SubscriptionGrpc;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;

@@ -5,9 +5,9 @@
 package dev.nightjar.bench.watch;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.mvccpb.Event;
-import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.bench.load.Check;
+import dev.nightjar.proto.mvccpb.Event;
+import dev.nightjar.proto.mvccpb.KeyValue;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.bench.watch;
 
-import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.cluster.Cluster;
 import dev.nightjar.bench.cluster.Delays;
@@ -16,6 +15,7 @@ import dev.nightjar.bench.result.Row;
 import dev.nightjar.bench.scenario.Scale;
 import dev.nightjar.bench.scenario.Scenario;
 import dev.nightjar.bench.scenario.Trial;
+import dev.nightjar.proto.etcdserverpb.WatchCreateRequest;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

@@ -4,14 +4,14 @@
  */
 package dev.nightjar.bench.watch;
 
-import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
-import dev.nightjar.api.etcdserverpb.LeaseGrpc;
-import dev.nightjar.api.mvccpb.Event;
-import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.bench.cluster.Client;
 import dev.nightjar.bench.load.Check;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.load.Operation;
+import dev.nightjar.proto.etcdserverpb.LeaseGrantRequest;
+import dev.nightjar.proto.etcdserverpb.LeaseGrpc;
+import dev.nightjar.proto.mvccpb.Event;
+import dev.nightjar.proto.mvccpb.KeyValue;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;

@@ -7,10 +7,10 @@ package dev.nightjar.bench.everyday;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.RangeResponse;
-import dev.nightjar.api.mvccpb.Event;
-import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.bench.kv.Dataset;
+import dev.nightjar.proto.etcdserverpb.RangeResponse;
+import dev.nightjar.proto.mvccpb.Event;
+import dev.nightjar.proto.mvccpb.KeyValue;
 import org.junit.jupiter.api.Test;
 
 class HistoryTest {

@@ -4,9 +4,9 @@
  */
 package dev.nightjar.embedded;
 
-import dev.nightjar.server.config.ConfigException;
-import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.server.config.ServerUrl;
+import dev.nightjar.config.ConfigException;
+import dev.nightjar.config.ServerConfig;
+import dev.nightjar.config.ServerUrl;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;

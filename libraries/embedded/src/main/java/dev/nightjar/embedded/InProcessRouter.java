@@ -5,14 +5,14 @@
 package dev.nightjar.embedded;
 
 import dev.nightjar.UnavailableException;
-import dev.nightjar.rpc.Call;
-import dev.nightjar.rpc.CallTransport;
-import dev.nightjar.rpc.Credentials;
-import dev.nightjar.rpc.Login;
-import dev.nightjar.rpc.Request;
-import dev.nightjar.rpc.Router;
-import dev.nightjar.rpc.RpcException;
-import dev.nightjar.server.NightjarServer;
+import dev.nightjar.clientcore.Call;
+import dev.nightjar.clientcore.CallTransport;
+import dev.nightjar.clientcore.Credentials;
+import dev.nightjar.clientcore.Login;
+import dev.nightjar.clientcore.Request;
+import dev.nightjar.clientcore.Router;
+import dev.nightjar.clientcore.RpcException;
+import dev.nightjar.member.NightjarServer;
 import dev.nightjar.wire.inprocess.InProcessChannel;
 import dev.nightjar.wire.inprocess.InProcessResponses;
 import io.grpc.Status;

@@ -10,7 +10,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
-import dev.nightjar.internal.log.JulLogger;
+import dev.nightjar.internal.logging.JulLogger;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -46,8 +46,8 @@ class ForwardingLoggerTest {
 
     @Test
     void pairs_become_part_of_the_message_under_the_original_class_name() {
-        listen("dev.nightjar.server.Pairs", Level.DEBUG);
-        var log = new ForwardingLogger("dev.nightjar.internal.server.Pairs");
+        listen("dev.nightjar.member.Pairs", Level.DEBUG);
+        var log = new ForwardingLogger("dev.nightjar.internal.member.Pairs");
 
         log.atInfo()
                 .addKeyValue("path", "/a/b")
@@ -69,8 +69,8 @@ class ForwardingLoggerTest {
 
     @Test
     void cause_is_forwarded_in_every_form() {
-        listen("dev.nightjar.server.Causes", Level.INFO);
-        var log = new ForwardingLogger("dev.nightjar.internal.server.Causes");
+        listen("dev.nightjar.member.Causes", Level.INFO);
+        var log = new ForwardingLogger("dev.nightjar.internal.member.Causes");
         var cause = new IOException("full");
 
         log.error("failed", cause);
@@ -108,8 +108,8 @@ class ForwardingLoggerTest {
 
     @Test
     void capture_includes_child_threads_and_ignores_the_host_log_level() throws Exception {
-        listen("dev.nightjar.server.Captured", Level.OFF);
-        var log = new ForwardingLogger("dev.nightjar.internal.server.Captured");
+        listen("dev.nightjar.member.Captured", Level.OFF);
+        var log = new ForwardingLogger("dev.nightjar.internal.member.Captured");
         List<String> captured = new CopyOnWriteArrayList<>();
 
         Thread child = ServerLog.capture(captured::add, () -> {

@@ -8,8 +8,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.Nightjar;
 import dev.nightjar.client.NightjarClient;
+import dev.nightjar.config.Version;
 import dev.nightjar.junit.NightjarTest;
-import dev.nightjar.server.config.Version;
 import java.io.IOException;
 import java.lang.module.ModuleDescriptor;
 import java.lang.module.ModuleFinder;
@@ -110,7 +110,7 @@ class JarContentsTest {
                 .filteredOn(entry -> entry.getValue().javaVersion() > 17)
                 .extracting(Map.Entry::getKey)
                 .isNotEmpty()
-                .allMatch(name -> name.matches(INTERNAL + "(?!log/).*"));
+                .allMatch(name -> name.matches(INTERNAL + "(?!logging/).*"));
     }
 
     @Test
@@ -153,7 +153,7 @@ class JarContentsTest {
         assertThat(CLASSES.entrySet())
                 .filteredOn(entry -> entry.getValue().classes().contains("java/util/logging/Logger"))
                 .extracting(Map.Entry::getKey)
-                .containsExactly(INTERNAL + "log/JulLogger");
+                .containsExactly(INTERNAL + "logging/JulLogger");
     }
 
     /**
@@ -256,9 +256,9 @@ class JarContentsTest {
 
     @ParameterizedTest
     @CsvSource({
-        "store, slf4j-api",
-        "client, nightjar-store slf4j-api",
-        "embedded, nightjar-store slf4j-api",
+        "api, slf4j-api",
+        "client, nightjar-api slf4j-api",
+        "embedded, nightjar-api slf4j-api",
         "junit, nightjar-embedded",
         "runtime, ''"
     })

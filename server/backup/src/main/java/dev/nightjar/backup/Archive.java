@@ -5,14 +5,14 @@
 package dev.nightjar.backup;
 
 import dev.nightjar.backup.Upload.Part;
-import dev.nightjar.backup.storage.ArchiveUrl;
-import dev.nightjar.backup.storage.ObjectStore;
-import dev.nightjar.core.backup.BackupRecord;
-import dev.nightjar.core.backup.BackupRecord.Kind;
-import dev.nightjar.core.cluster.Timeline;
-import dev.nightjar.core.mvcc.KvHash;
-import dev.nightjar.core.mvcc.digest.HistoryDigest;
-import dev.nightjar.core.stamp.Stamp;
+import dev.nightjar.backup.objectstore.ArchiveUrl;
+import dev.nightjar.backup.objectstore.ObjectStore;
+import dev.nightjar.mvcc.HistoryDigest;
+import dev.nightjar.mvcc.KvHash;
+import dev.nightjar.mvcc.stamp.Stamp;
+import dev.nightjar.state.cluster.Timeline;
+import dev.nightjar.state.snapshot.BackupRecord;
+import dev.nightjar.state.snapshot.BackupRecord.Kind;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

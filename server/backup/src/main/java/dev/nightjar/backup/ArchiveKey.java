@@ -5,7 +5,7 @@
 package dev.nightjar.backup;
 
 import com.google.crypto.tink.subtle.AesGcmHkdfStreaming;
-import dev.nightjar.common.fs.FileErrors;
+import dev.nightjar.fs.FileErrors;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.backup;
 
-import dev.nightjar.backup.storage.ArchiveUrl;
+import dev.nightjar.backup.objectstore.ArchiveUrl;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

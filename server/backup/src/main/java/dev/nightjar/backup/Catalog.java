@@ -5,8 +5,8 @@
 package dev.nightjar.backup;
 
 import dev.nightjar.backup.Upload.Part;
-import dev.nightjar.core.cluster.Timeline;
-import dev.nightjar.core.stamp.RevisionClock;
+import dev.nightjar.mvcc.stamp.RevisionClock;
+import dev.nightjar.state.cluster.Timeline;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;

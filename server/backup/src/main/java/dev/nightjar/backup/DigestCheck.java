@@ -5,8 +5,8 @@
 package dev.nightjar.backup;
 
 import dev.nightjar.backup.Archive.DamagedFileException;
-import dev.nightjar.core.backup.BackupRecord;
-import dev.nightjar.core.mvcc.digest.HistoryDigest;
+import dev.nightjar.mvcc.HistoryDigest;
+import dev.nightjar.state.snapshot.BackupRecord;
 import java.io.IOException;
 import java.util.Collection;
 import java.util.HashSet;

@@ -6,7 +6,7 @@ package dev.nightjar.backup;
 
 import dev.nightjar.backup.Catalog.Entry;
 import dev.nightjar.backup.Upload.Part;
-import dev.nightjar.common.fs.FileErrors;
+import dev.nightjar.fs.FileErrors;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;

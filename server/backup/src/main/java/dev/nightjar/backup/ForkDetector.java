@@ -6,8 +6,8 @@ package dev.nightjar.backup;
 
 import dev.nightjar.backup.Catalog.Entry;
 import dev.nightjar.backup.Upload.Part;
-import dev.nightjar.common.fs.FileErrors;
-import dev.nightjar.core.cluster.Timeline;
+import dev.nightjar.fs.FileErrors;
+import dev.nightjar.state.cluster.Timeline;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;

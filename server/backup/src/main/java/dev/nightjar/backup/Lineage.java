@@ -4,7 +4,7 @@
  */
 package dev.nightjar.backup;
 
-import dev.nightjar.core.cluster.Timeline;
+import dev.nightjar.state.cluster.Timeline;
 import java.util.List;
 
 /**

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.backup;
 
-import dev.nightjar.api.v1.BackupStatus;
+import dev.nightjar.proto.v1.BackupStatus;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 

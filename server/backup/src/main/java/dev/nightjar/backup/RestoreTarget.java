@@ -4,7 +4,7 @@
  */
 package dev.nightjar.backup;
 
-import dev.nightjar.core.backup.BackupRecord;
+import dev.nightjar.state.snapshot.BackupRecord;
 import java.time.Instant;
 
 /**

@@ -4,17 +4,17 @@
  */
 package dev.nightjar.backup;
 
-import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.common.fs.OwnerOnlyFiles;
-import dev.nightjar.core.apply.Registries;
-import dev.nightjar.core.auth.LoginListener;
-import dev.nightjar.core.backup.RestoreSource;
-import dev.nightjar.core.backup.SnapshotFile;
-import dev.nightjar.core.backup.StoreBackup;
-import dev.nightjar.core.backup.StoreRestore.RestoredState;
-import dev.nightjar.core.lease.LeaseTable;
-import dev.nightjar.core.mvcc.MvccStore;
-import dev.nightjar.core.storage.log.SegmentLog;
+import dev.nightjar.fs.FileSystem;
+import dev.nightjar.fs.OwnerOnlyFiles;
+import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.storage.engine.SegmentLog;
+import dev.nightjar.state.apply.Registries;
+import dev.nightjar.state.auth.LoginListener;
+import dev.nightjar.state.lease.LeaseTable;
+import dev.nightjar.state.snapshot.RestoreSource;
+import dev.nightjar.state.snapshot.SnapshotFile;
+import dev.nightjar.state.snapshot.StoreBackup;
+import dev.nightjar.state.snapshot.StoreRestore.RestoredState;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;

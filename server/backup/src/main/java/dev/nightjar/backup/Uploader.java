@@ -4,23 +4,23 @@
  */
 package dev.nightjar.backup;
 
-import dev.nightjar.api.v1.BackupStatus;
 import dev.nightjar.backup.Branch.Chain;
 import dev.nightjar.backup.Catalog.Entry;
 import dev.nightjar.backup.Progress.Position;
 import dev.nightjar.backup.Upload.Part;
-import dev.nightjar.common.fs.FileErrors;
-import dev.nightjar.core.apply.Registries;
-import dev.nightjar.core.backup.BaseRecords;
-import dev.nightjar.core.backup.ChangeRecords;
-import dev.nightjar.core.cluster.Timeline;
-import dev.nightjar.core.mvcc.KvHash;
-import dev.nightjar.core.mvcc.MvccStore;
-import dev.nightjar.core.mvcc.Retention;
-import dev.nightjar.core.mvcc.RevisionCompactedException;
-import dev.nightjar.core.mvcc.digest.HistoryDigest;
-import dev.nightjar.core.storage.Backlog;
-import dev.nightjar.core.storage.FrameInfo;
+import dev.nightjar.fs.FileErrors;
+import dev.nightjar.mvcc.HistoryDigest;
+import dev.nightjar.mvcc.KvHash;
+import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.Retention;
+import dev.nightjar.mvcc.RevisionCompactedException;
+import dev.nightjar.mvcc.storage.Backlog;
+import dev.nightjar.mvcc.storage.FrameInfo;
+import dev.nightjar.proto.v1.BackupStatus;
+import dev.nightjar.state.apply.Registries;
+import dev.nightjar.state.cluster.Timeline;
+import dev.nightjar.state.snapshot.BaseRecords;
+import dev.nightjar.state.snapshot.ChangeRecords;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.security.SecureRandom;

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.backup;
 
-import dev.nightjar.common.Supervisor;
-import dev.nightjar.common.fs.FileErrors;
+import dev.nightjar.base.Supervisor;
+import dev.nightjar.fs.FileErrors;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CancellationException;

@@ -7,9 +7,9 @@ package dev.nightjar.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.api.v1.BackupStatus;
-import dev.nightjar.backup.storage.ArchiveUrl;
-import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.backup.objectstore.ArchiveUrl;
+import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.proto.v1.BackupStatus;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

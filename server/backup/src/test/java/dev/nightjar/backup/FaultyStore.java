@@ -4,7 +4,7 @@
  */
 package dev.nightjar.backup;
 
-import dev.nightjar.backup.storage.ObjectStore;
+import dev.nightjar.backup.objectstore.ObjectStore;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;

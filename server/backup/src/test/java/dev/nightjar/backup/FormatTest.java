@@ -7,7 +7,7 @@ package dev.nightjar.backup;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.mvcc.MvccStore;
 import java.io.IOException;
 import java.io.InputStream;
 import java.time.Duration;

@@ -6,10 +6,10 @@ package dev.nightjar.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.api.etcdserverpb.AuthEnableRequest;
-import dev.nightjar.api.etcdserverpb.AuthRoleDeleteRequest;
-import dev.nightjar.api.etcdserverpb.AuthUserDeleteRequest;
-import dev.nightjar.core.apply.AuthChange;
+import dev.nightjar.proto.etcdserverpb.AuthEnableRequest;
+import dev.nightjar.proto.etcdserverpb.AuthRoleDeleteRequest;
+import dev.nightjar.proto.etcdserverpb.AuthUserDeleteRequest;
+import dev.nightjar.state.apply.AuthChange;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;

@@ -6,9 +6,9 @@ package dev.nightjar.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.api.etcdserverpb.AlarmRequest;
-import dev.nightjar.api.etcdserverpb.AlarmType;
-import dev.nightjar.api.v1.BackupStatus;
+import dev.nightjar.proto.etcdserverpb.AlarmRequest;
+import dev.nightjar.proto.etcdserverpb.AlarmType;
+import dev.nightjar.proto.v1.BackupStatus;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.consensus;
 
-import dev.nightjar.common.Throttle;
-import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.base.Throttle;
+import dev.nightjar.fs.FileSystem;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.consensus;
 
-import dev.nightjar.common.SerialExecutor;
+import dev.nightjar.base.SerialExecutor;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
 import java.nio.ByteBuffer;
 import java.time.Duration;

@@ -6,7 +6,7 @@ package dev.nightjar.consensus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.fs.testing.AlsoWithWindowsRules;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;

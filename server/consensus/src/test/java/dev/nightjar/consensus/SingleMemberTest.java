@@ -6,9 +6,9 @@ package dev.nightjar.consensus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
 import dev.nightjar.consensus.jraft.JraftConsensus;
 import dev.nightjar.consensus.jraft.RaftFiles;
+import dev.nightjar.fs.testing.AlsoWithWindowsRules;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.consensus;
 
-import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.jraft.MemberDisks;
+import dev.nightjar.fs.FileSystem;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -7,7 +7,7 @@ package dev.nightjar.gateway;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.WireFormat;
-import dev.nightjar.api.v1.SubscribeResponse;
+import dev.nightjar.proto.v1.SubscribeResponse;
 import dev.nightjar.wire.HttpCall;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;

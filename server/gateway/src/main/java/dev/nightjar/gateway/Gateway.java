@@ -4,7 +4,7 @@
  */
 package dev.nightjar.gateway;
 
-import dev.nightjar.api.v1.SubscriptionGrpc;
+import dev.nightjar.proto.v1.SubscriptionGrpc;
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.HttpExchange;
 import dev.nightjar.wire.HttpHandler;

@@ -7,7 +7,7 @@ package dev.nightjar.gateway;
 import static dev.nightjar.wire.grpc.MessageDeframer.PREFIX_BYTES;
 
 import com.google.protobuf.Message;
-import dev.nightjar.common.Supervisor;
+import dev.nightjar.base.Supervisor;
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.TimeSlicedQueue;

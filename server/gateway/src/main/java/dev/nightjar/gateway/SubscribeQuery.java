@@ -5,8 +5,8 @@
 package dev.nightjar.gateway;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.v1.KeyRange;
-import dev.nightjar.api.v1.SubscribeRequest;
+import dev.nightjar.proto.v1.KeyRange;
+import dev.nightjar.proto.v1.SubscribeRequest;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.netty.handler.codec.http.QueryStringDecoder;

@@ -7,8 +7,8 @@ package dev.nightjar.gateway;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.TextFormat;
-import dev.nightjar.api.v1.SubscribeResponse;
-import dev.nightjar.api.v1.SubscriptionGrpc;
+import dev.nightjar.proto.v1.SubscribeResponse;
+import dev.nightjar.proto.v1.SubscriptionGrpc;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;

@@ -5,18 +5,18 @@
 package dev.nightjar.launcher;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.v1.Author;
 import dev.nightjar.backup.Archive;
 import dev.nightjar.backup.ArchiveLog;
 import dev.nightjar.backup.Branch;
 import dev.nightjar.backup.Catalog;
 import dev.nightjar.backup.RestoreTarget;
 import dev.nightjar.cli.Moment;
-import dev.nightjar.cli.log.KeyChange;
-import dev.nightjar.cli.log.LogFilter;
-import dev.nightjar.cli.log.LogOptions;
-import dev.nightjar.cli.log.LogPrinter;
-import dev.nightjar.cli.log.ValueDiff;
+import dev.nightjar.cli.history.KeyChange;
+import dev.nightjar.cli.history.LogFilter;
+import dev.nightjar.cli.history.LogOptions;
+import dev.nightjar.cli.history.LogPrinter;
+import dev.nightjar.cli.history.ValueDiff;
+import dev.nightjar.proto.v1.Author;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.io.UncheckedIOException;

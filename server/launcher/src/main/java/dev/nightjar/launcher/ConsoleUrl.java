@@ -4,9 +4,9 @@
  */
 package dev.nightjar.launcher;
 
-import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.server.config.ServerUrl;
-import dev.nightjar.server.http.ConsoleHandler;
+import dev.nightjar.config.ServerConfig;
+import dev.nightjar.config.ServerUrl;
+import dev.nightjar.member.http.ConsoleHandler;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;

@@ -4,15 +4,15 @@
  */
 package dev.nightjar.launcher;
 
-import dev.nightjar.common.tls.TlsFilesException;
-import dev.nightjar.server.NightjarServer;
-import dev.nightjar.server.StartupException;
-import dev.nightjar.server.config.ConfigException;
-import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.server.node.datadir.Identity;
-import dev.nightjar.server.node.datadir.UnusableFilesException;
-import dev.nightjar.server.security.tls.SelfSignedCertificates;
-import dev.nightjar.server.security.tls.SelfSignedCertificates.Kind;
+import dev.nightjar.base.tls.TlsFilesException;
+import dev.nightjar.config.ConfigException;
+import dev.nightjar.config.ServerConfig;
+import dev.nightjar.member.NightjarServer;
+import dev.nightjar.member.StartupException;
+import dev.nightjar.member.tls.SelfSignedCertificates;
+import dev.nightjar.member.tls.SelfSignedCertificates.Kind;
+import dev.nightjar.node.datadir.Identity;
+import dev.nightjar.node.datadir.UnusableFilesException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,13 +4,13 @@
  */
 package dev.nightjar.launcher;
 
+import dev.nightjar.config.ConfigException;
+import dev.nightjar.config.LogLevel;
+import dev.nightjar.config.ServerConfig;
 import dev.nightjar.launcher.DevClusterConfig.Ports;
-import dev.nightjar.launcher.log.ClusterNoiseFilter;
-import dev.nightjar.launcher.log.Logging;
-import dev.nightjar.server.StartupException;
-import dev.nightjar.server.config.ConfigException;
-import dev.nightjar.server.config.LogLevel;
-import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.launcher.logging.ClusterNoiseFilter;
+import dev.nightjar.launcher.logging.Logging;
+import dev.nightjar.member.StartupException;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;

@@ -4,9 +4,9 @@
  */
 package dev.nightjar.launcher;
 
-import dev.nightjar.server.StartupException;
-import dev.nightjar.server.config.ConfigException;
-import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.config.ConfigException;
+import dev.nightjar.config.ServerConfig;
+import dev.nightjar.member.StartupException;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;

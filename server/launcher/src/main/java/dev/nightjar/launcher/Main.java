@@ -4,17 +4,17 @@
  */
 package dev.nightjar.launcher;
 
-import dev.nightjar.backup.storage.ArchiveUrl;
+import dev.nightjar.backup.objectstore.ArchiveUrl;
 import dev.nightjar.cli.Platform;
 import dev.nightjar.cli.Terminal;
-import dev.nightjar.launcher.log.Logging;
-import dev.nightjar.server.config.CommandLine;
-import dev.nightjar.server.config.ConfigException;
-import dev.nightjar.server.config.LogLevel;
-import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.server.config.ServerConfig.LogFormat;
-import dev.nightjar.server.config.StartRequest;
-import dev.nightjar.server.config.Version;
+import dev.nightjar.config.CommandLine;
+import dev.nightjar.config.ConfigException;
+import dev.nightjar.config.LogLevel;
+import dev.nightjar.config.ServerConfig;
+import dev.nightjar.config.ServerConfig.LogFormat;
+import dev.nightjar.config.StartRequest;
+import dev.nightjar.config.Version;
+import dev.nightjar.launcher.logging.Logging;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;
@@ -102,7 +102,7 @@ public final class Main {
     private static void configureS3() {
         Properties properties = System.getProperties();
         properties.putIfAbsent(
-                "software.amazon.awssdk.http.service.impl", "dev.nightjar.backup.storage.AwsHttpService");
+                "software.amazon.awssdk.http.service.impl", "dev.nightjar.backup.objectstore.AwsHttpService");
         // One idle connection for each concurrent download. The default is 5.
         properties.putIfAbsent("http.maxConnections", "64");
         // Allows the password in https_proxy.

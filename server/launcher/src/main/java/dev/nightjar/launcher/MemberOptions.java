@@ -4,11 +4,11 @@
  */
 package dev.nightjar.launcher;
 
-import dev.nightjar.server.bootstrap.Bootstrap;
-import dev.nightjar.server.config.ConfigException;
-import dev.nightjar.server.config.InitialCluster;
-import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.server.node.datadir.MemberInitializer;
+import dev.nightjar.config.ConfigException;
+import dev.nightjar.config.InitialCluster;
+import dev.nightjar.config.ServerConfig;
+import dev.nightjar.member.bootstrap.Bootstrap;
+import dev.nightjar.node.datadir.MemberInitializer;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;

@@ -5,7 +5,7 @@
 package dev.nightjar.launcher;
 
 import dev.nightjar.cli.Platform;
-import dev.nightjar.server.config.ConfigException;
+import dev.nightjar.config.ConfigException;
 import java.io.IOException;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;

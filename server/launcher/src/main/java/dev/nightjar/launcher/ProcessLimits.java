@@ -5,7 +5,7 @@
 package dev.nightjar.launcher;
 
 import com.sun.management.UnixOperatingSystemMXBean;
-import dev.nightjar.server.budget.ResourceBudget;
+import dev.nightjar.config.ResourceBudget;
 import java.lang.management.ManagementFactory;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

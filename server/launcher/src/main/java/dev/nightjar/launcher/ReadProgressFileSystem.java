@@ -5,11 +5,11 @@
 package dev.nightjar.launcher;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.nightjar.common.fs.FileHandle;
-import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.common.fs.FileSystem.OpenMode;
-import dev.nightjar.common.fs.ForwardingFileSystem;
-import dev.nightjar.core.storage.log.SegmentLog;
+import dev.nightjar.fs.FileHandle;
+import dev.nightjar.fs.FileSystem;
+import dev.nightjar.fs.FileSystem.OpenMode;
+import dev.nightjar.fs.ForwardingFileSystem;
+import dev.nightjar.mvcc.storage.engine.SegmentLog;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

@@ -5,16 +5,16 @@
 package dev.nightjar.launcher;
 
 import dev.nightjar.cli.ProgressBar;
-import dev.nightjar.core.backup.SnapshotFile;
-import dev.nightjar.core.backup.StateSize;
-import dev.nightjar.core.backup.StoreRestore;
-import dev.nightjar.core.bbolt.Database;
-import dev.nightjar.server.bootstrap.Bootstrap;
-import dev.nightjar.server.budget.ResourceBudget;
-import dev.nightjar.server.config.Version;
-import dev.nightjar.server.node.datadir.MemberInitializer;
-import dev.nightjar.server.node.datadir.StartingPoint;
-import dev.nightjar.server.node.datadir.UnusableFilesException;
+import dev.nightjar.config.ResourceBudget;
+import dev.nightjar.config.Version;
+import dev.nightjar.member.bootstrap.Bootstrap;
+import dev.nightjar.node.datadir.MemberInitializer;
+import dev.nightjar.node.datadir.StartingPoint;
+import dev.nightjar.node.datadir.UnusableFilesException;
+import dev.nightjar.state.bbolt.Database;
+import dev.nightjar.state.snapshot.SnapshotFile;
+import dev.nightjar.state.snapshot.StateSize;
+import dev.nightjar.state.snapshot.StoreRestore;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.lang.foreign.Arena;

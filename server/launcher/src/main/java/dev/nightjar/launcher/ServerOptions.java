@@ -4,7 +4,7 @@
  */
 package dev.nightjar.launcher;
 
-import dev.nightjar.server.config.Usage;
+import dev.nightjar.config.Usage;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import picocli.CommandLine.Model.CommandSpec;

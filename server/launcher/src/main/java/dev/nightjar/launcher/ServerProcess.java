@@ -4,23 +4,23 @@
  */
 package dev.nightjar.launcher;
 
-import static dev.nightjar.server.config.ServerUrl.toStrings;
+import static dev.nightjar.config.ServerUrl.toStrings;
 
-import dev.nightjar.common.fs.FileErrors;
-import dev.nightjar.launcher.log.Logging;
-import dev.nightjar.server.NightjarServer;
-import dev.nightjar.server.StartupException;
-import dev.nightjar.server.config.CommandLine;
-import dev.nightjar.server.config.ConfigException;
-import dev.nightjar.server.config.InitialCluster;
-import dev.nightjar.server.config.LogLevel;
-import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.server.config.ServerUrl;
-import dev.nightjar.server.config.Version;
-import dev.nightjar.server.node.datadir.EtcdImport;
-import dev.nightjar.server.node.datadir.Identity;
-import dev.nightjar.server.node.datadir.MemberRemovedException;
-import dev.nightjar.server.node.datadir.UnusableFilesException;
+import dev.nightjar.config.CommandLine;
+import dev.nightjar.config.ConfigException;
+import dev.nightjar.config.InitialCluster;
+import dev.nightjar.config.LogLevel;
+import dev.nightjar.config.ServerConfig;
+import dev.nightjar.config.ServerUrl;
+import dev.nightjar.config.Version;
+import dev.nightjar.fs.FileErrors;
+import dev.nightjar.launcher.logging.Logging;
+import dev.nightjar.member.NightjarServer;
+import dev.nightjar.member.StartupException;
+import dev.nightjar.node.datadir.EtcdImport;
+import dev.nightjar.node.datadir.Identity;
+import dev.nightjar.node.datadir.MemberRemovedException;
+import dev.nightjar.node.datadir.UnusableFilesException;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.server.WireServer.ListenException;
 import java.nio.file.Files;

@@ -4,9 +4,9 @@
  */
 package dev.nightjar.launcher;
 
-import dev.nightjar.core.backup.SnapshotFile;
-import dev.nightjar.core.backup.SnapshotStatus;
-import dev.nightjar.core.bbolt.Database;
+import dev.nightjar.state.bbolt.Database;
+import dev.nightjar.state.snapshot.SnapshotFile;
+import dev.nightjar.state.snapshot.SnapshotStatus;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.lang.foreign.Arena;

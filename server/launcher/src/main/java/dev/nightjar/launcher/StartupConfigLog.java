@@ -4,12 +4,12 @@
  */
 package dev.nightjar.launcher;
 
-import static dev.nightjar.server.config.ServerUrl.toStrings;
+import static dev.nightjar.config.ServerUrl.toStrings;
 
 import dev.nightjar.cli.Platform;
-import dev.nightjar.server.config.Discovery;
-import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.server.config.Version;
+import dev.nightjar.config.Discovery;
+import dev.nightjar.config.ServerConfig;
+import dev.nightjar.config.Version;
 import java.time.Duration;
 import org.slf4j.spi.LoggingEventBuilder;
 

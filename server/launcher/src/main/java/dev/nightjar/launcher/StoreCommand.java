@@ -4,11 +4,11 @@
  */
 package dev.nightjar.launcher;
 
-import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.jraft.RaftFiles;
-import dev.nightjar.core.mvcc.offline.StoreStats;
-import dev.nightjar.server.node.datadir.OfflineDataDirectory;
-import dev.nightjar.server.node.datadir.UnusableFilesException;
+import dev.nightjar.fs.FileSystem;
+import dev.nightjar.mvcc.offline.StoreStats;
+import dev.nightjar.node.datadir.OfflineDataDirectory;
+import dev.nightjar.node.datadir.UnusableFilesException;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;

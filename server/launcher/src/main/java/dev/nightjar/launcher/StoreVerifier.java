@@ -5,14 +5,14 @@
 package dev.nightjar.launcher;
 
 import dev.nightjar.cli.ProgressBar;
-import dev.nightjar.common.fs.FileSystem;
 import dev.nightjar.consensus.LogCorruptException;
 import dev.nightjar.consensus.RaftLogCheck;
 import dev.nightjar.consensus.jraft.RaftFiles;
-import dev.nightjar.core.mvcc.offline.StoreCheck;
-import dev.nightjar.core.storage.log.CheckResult;
-import dev.nightjar.core.storage.log.CheckResult.Finding;
-import dev.nightjar.server.node.datadir.OfflineDataDirectory;
+import dev.nightjar.fs.FileSystem;
+import dev.nightjar.mvcc.offline.StoreCheck;
+import dev.nightjar.mvcc.storage.engine.CheckResult;
+import dev.nightjar.mvcc.storage.engine.CheckResult.Finding;
+import dev.nightjar.node.datadir.OfflineDataDirectory;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;

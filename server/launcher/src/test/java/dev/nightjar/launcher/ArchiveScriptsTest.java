@@ -6,8 +6,8 @@ package dev.nightjar.launcher;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.server.config.CommandLine;
-import dev.nightjar.server.config.StartRequest;
+import dev.nightjar.config.CommandLine;
+import dev.nightjar.config.StartRequest;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

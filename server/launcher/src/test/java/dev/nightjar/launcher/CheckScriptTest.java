@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 class CheckScriptTest {
     private static final Path ROOT = Path.of("../..");
     private static final String JAVA_HOME = System.getProperty("java.home");
-    private static final String REPORTS = "server/core/target/surefire-reports";
+    private static final String REPORTS = "server/mvcc/target/surefire-reports";
 
     @TempDir
     Path home;
@@ -118,7 +118,7 @@ class CheckScriptTest {
 
     @Test
     void test_that_did_not_run_fails_its_tier() throws Exception {
-        Path classes = Files.createDirectories(home.resolve("server/core/target/test-classes"));
+        Path classes = Files.createDirectories(home.resolve("server/mvcc/target/test-classes"));
         for (Class<?> type : List.of(Contract.class, Sample.class)) {
             Path file = Path.of("target/test-classes", type.getName().replace('.', '/') + ".class");
             Files.copy(file, classes.resolve(file.getFileName()));
@@ -142,7 +142,7 @@ class CheckScriptTest {
                 "-Dreports=surefire-reports",
                 "-Dcomplete=" + tier,
                 "build-support/TestSummary.java",
-                "server/core");
+                "server/mvcc");
     }
 
     @Test
@@ -152,7 +152,7 @@ class CheckScriptTest {
                 mkdir -p %1$s/two
                 echo '<testsuite name="a" time="1"><testcase classname="a" name="b"/></testsuite>' >%1$s/two/TEST-a.xml
                 """.formatted(REPORTS));
-        Files.createDirectories(home.resolve("server/core"));
+        Files.createDirectories(home.resolve("server/mvcc"));
 
         assertThat(run(1, "./check", "--suite", "all"))
                 .matches("(?s).*\none +FAILED +[\\d:]+\ntwo +passed +[\\d:]+\nthree +FAILED +[\\d:]+\n");
@@ -221,7 +221,7 @@ class CheckScriptTest {
         Files.writeString(home.resolve("output"), output + "\n");
         Files.writeString(
                 home.resolve("report"), "<testsuite name='a.SomeTest' time='1'>" + testCases + "</testsuite>");
-        Files.createDirectories(home.resolve("server/core"));
+        Files.createDirectories(home.resolve("server/mvcc"));
         writeScript(
                 "mvnw", "cat output\nmkdir -p %1$s\ncp report %1$s/TEST-a.xml\nexit %2$d".formatted(REPORTS, status));
     }

@@ -6,8 +6,8 @@ package dev.nightjar.launcher;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.server.config.ConfigException;
-import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.config.ConfigException;
+import dev.nightjar.config.ServerConfig;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.params.ParameterizedTest;

@@ -6,7 +6,7 @@ package dev.nightjar.launcher;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.server.config.Version;
+import dev.nightjar.config.Version;
 import java.io.BufferedReader;
 import java.io.ByteArrayOutputStream;
 import java.io.File;

@@ -7,7 +7,7 @@ package dev.nightjar.launcher;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.nightjar.server.config.Version;
+import dev.nightjar.config.Version;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -8,12 +8,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.spi.ILoggingEvent;
-import dev.nightjar.server.StartupException;
-import dev.nightjar.server.config.ConfigException;
-import dev.nightjar.server.config.ServerConfig;
-import dev.nightjar.server.config.ServerUrl;
-import dev.nightjar.server.node.datadir.MemberRemovedException;
-import dev.nightjar.server.node.handshake.MemberLostException;
+import dev.nightjar.config.ConfigException;
+import dev.nightjar.config.ServerConfig;
+import dev.nightjar.config.ServerUrl;
+import dev.nightjar.member.StartupException;
+import dev.nightjar.node.datadir.MemberRemovedException;
+import dev.nightjar.node.handshake.MemberLostException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

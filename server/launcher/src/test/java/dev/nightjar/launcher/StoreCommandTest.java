@@ -8,12 +8,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
-import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.config.ServerConfig;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.log.LogOptions;
 import dev.nightjar.consensus.log.RaftLog;
-import dev.nightjar.server.NightjarServer;
-import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.fs.FileSystem;
+import dev.nightjar.member.NightjarServer;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;

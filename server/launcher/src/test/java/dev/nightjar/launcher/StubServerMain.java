@@ -4,8 +4,8 @@
  */
 package dev.nightjar.launcher;
 
-import dev.nightjar.launcher.log.Logging;
-import dev.nightjar.server.config.ServerUrl;
+import dev.nightjar.config.ServerUrl;
+import dev.nightjar.launcher.logging.Logging;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

@@ -5,13 +5,13 @@
 package dev.nightjar.standby;
 
 import com.google.protobuf.UnsafeByteOperations;
-import dev.nightjar.api.etcdserverpb.WatchResponse;
-import dev.nightjar.api.internal.StandbyCommand;
-import dev.nightjar.api.v1.Changes;
-import dev.nightjar.api.v1.Event;
-import dev.nightjar.api.v1.Reset;
-import dev.nightjar.api.v1.SubscribeResponse;
-import dev.nightjar.rpc.Rpc;
+import dev.nightjar.clientcore.Rpc;
+import dev.nightjar.proto.etcdserverpb.WatchResponse;
+import dev.nightjar.proto.internal.StandbyCommand;
+import dev.nightjar.proto.v1.Changes;
+import dev.nightjar.proto.v1.Event;
+import dev.nightjar.proto.v1.Reset;
+import dev.nightjar.proto.v1.SubscribeResponse;
 import dev.nightjar.standby.SourceMember.Responses;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

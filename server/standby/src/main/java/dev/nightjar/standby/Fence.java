@@ -4,17 +4,17 @@
  */
 package dev.nightjar.standby;
 
-import dev.nightjar.api.etcdserverpb.AlarmMember;
-import dev.nightjar.api.etcdserverpb.AlarmRequest;
-import dev.nightjar.api.etcdserverpb.AlarmType;
-import dev.nightjar.api.etcdserverpb.LeaseGrpc;
-import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
-import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
-import dev.nightjar.api.internal.StandbyState;
-import dev.nightjar.api.v1.StandbyStatus.State;
-import dev.nightjar.core.ApiError;
-import dev.nightjar.rpc.Errors;
-import dev.nightjar.rpc.RpcException;
+import dev.nightjar.clientcore.Errors;
+import dev.nightjar.clientcore.RpcException;
+import dev.nightjar.proto.etcdserverpb.AlarmMember;
+import dev.nightjar.proto.etcdserverpb.AlarmRequest;
+import dev.nightjar.proto.etcdserverpb.AlarmType;
+import dev.nightjar.proto.etcdserverpb.LeaseGrpc;
+import dev.nightjar.proto.etcdserverpb.LeaseRevokeRequest;
+import dev.nightjar.proto.etcdserverpb.MaintenanceGrpc;
+import dev.nightjar.proto.internal.StandbyState;
+import dev.nightjar.proto.v1.StandbyStatus.State;
+import dev.nightjar.state.ApiError;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.regex.Matcher;

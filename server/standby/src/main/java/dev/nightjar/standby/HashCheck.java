@@ -4,17 +4,17 @@
  */
 package dev.nightjar.standby;
 
-import dev.nightjar.api.etcdserverpb.HashKVRequest;
-import dev.nightjar.api.etcdserverpb.HashKVResponse;
-import dev.nightjar.api.etcdserverpb.KVGrpc;
-import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
-import dev.nightjar.api.etcdserverpb.RangeRequest;
-import dev.nightjar.core.mvcc.KvHash;
-import dev.nightjar.core.mvcc.RangeQuery;
-import dev.nightjar.core.mvcc.RevisionCompactedException;
-import dev.nightjar.rpc.Errors;
-import dev.nightjar.rpc.Rpc;
-import dev.nightjar.rpc.RpcException;
+import dev.nightjar.clientcore.Errors;
+import dev.nightjar.clientcore.Rpc;
+import dev.nightjar.clientcore.RpcException;
+import dev.nightjar.mvcc.KvHash;
+import dev.nightjar.mvcc.RangeQuery;
+import dev.nightjar.mvcc.RevisionCompactedException;
+import dev.nightjar.proto.etcdserverpb.HashKVRequest;
+import dev.nightjar.proto.etcdserverpb.HashKVResponse;
+import dev.nightjar.proto.etcdserverpb.KVGrpc;
+import dev.nightjar.proto.etcdserverpb.MaintenanceGrpc;
+import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;

@@ -4,16 +4,16 @@
  */
 package dev.nightjar.standby;
 
-import dev.nightjar.api.etcdserverpb.LeaseGrpc;
-import dev.nightjar.api.etcdserverpb.LeaseLeasesRequest;
-import dev.nightjar.api.etcdserverpb.LeaseStatus;
-import dev.nightjar.api.etcdserverpb.LeaseTimeToLiveRequest;
-import dev.nightjar.api.etcdserverpb.LeaseTimeToLiveResponse;
-import dev.nightjar.api.internal.LeaseUpdate;
-import dev.nightjar.api.internal.StandbyCommand;
-import dev.nightjar.core.lease.Lease;
-import dev.nightjar.core.lease.Lessor;
-import dev.nightjar.rpc.Rpc;
+import dev.nightjar.clientcore.Rpc;
+import dev.nightjar.proto.etcdserverpb.LeaseGrpc;
+import dev.nightjar.proto.etcdserverpb.LeaseLeasesRequest;
+import dev.nightjar.proto.etcdserverpb.LeaseStatus;
+import dev.nightjar.proto.etcdserverpb.LeaseTimeToLiveRequest;
+import dev.nightjar.proto.etcdserverpb.LeaseTimeToLiveResponse;
+import dev.nightjar.proto.internal.LeaseUpdate;
+import dev.nightjar.proto.internal.StandbyCommand;
+import dev.nightjar.state.lease.Lease;
+import dev.nightjar.state.lease.Lessor;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Queue;

@@ -4,11 +4,11 @@
  */
 package dev.nightjar.standby;
 
-import dev.nightjar.core.apply.CommandType;
-import dev.nightjar.core.apply.Registries;
-import dev.nightjar.core.apply.Result;
-import dev.nightjar.core.backup.StateSize;
-import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.state.apply.CommandType;
+import dev.nightjar.state.apply.Registries;
+import dev.nightjar.state.apply.Result;
+import dev.nightjar.state.snapshot.StateSize;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;

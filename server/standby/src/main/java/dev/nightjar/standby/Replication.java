@@ -4,9 +4,9 @@
  */
 package dev.nightjar.standby;
 
-import dev.nightjar.api.v1.StandbyStatus.State;
-import dev.nightjar.common.ThreadTracker;
-import dev.nightjar.rpc.RpcException;
+import dev.nightjar.base.ThreadTracker;
+import dev.nightjar.clientcore.RpcException;
+import dev.nightjar.proto.v1.StandbyStatus.State;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;

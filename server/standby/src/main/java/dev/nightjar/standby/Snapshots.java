@@ -5,14 +5,14 @@
 package dev.nightjar.standby;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.internal.StagedSnapshot;
-import dev.nightjar.api.internal.StandbyCommand;
-import dev.nightjar.api.internal.StandbyState;
-import dev.nightjar.api.v1.StandbyStatus.State;
-import dev.nightjar.common.fs.FileErrors;
-import dev.nightjar.common.fs.OwnerOnlyFiles;
-import dev.nightjar.core.auth.AuthSnapshot;
-import dev.nightjar.core.backup.SourceSnapshot;
+import dev.nightjar.fs.FileErrors;
+import dev.nightjar.fs.OwnerOnlyFiles;
+import dev.nightjar.proto.internal.StagedSnapshot;
+import dev.nightjar.proto.internal.StandbyCommand;
+import dev.nightjar.proto.internal.StandbyState;
+import dev.nightjar.proto.v1.StandbyStatus.State;
+import dev.nightjar.state.auth.AuthSnapshot;
+import dev.nightjar.state.snapshot.SourceSnapshot;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;

@@ -4,15 +4,15 @@
  */
 package dev.nightjar.standby;
 
-import dev.nightjar.api.internal.StandbyState;
-import dev.nightjar.common.fs.FileErrors;
-import dev.nightjar.rpc.CallbackThreads;
-import dev.nightjar.rpc.Credentials;
-import dev.nightjar.rpc.Errors;
-import dev.nightjar.rpc.remote.Endpoint;
-import dev.nightjar.rpc.remote.MemberConnection;
-import dev.nightjar.rpc.remote.NettyConnector;
-import dev.nightjar.rpc.remote.TlsSource;
+import dev.nightjar.clientcore.CallbackThreads;
+import dev.nightjar.clientcore.Credentials;
+import dev.nightjar.clientcore.Errors;
+import dev.nightjar.clientcore.remote.Endpoint;
+import dev.nightjar.clientcore.remote.MemberConnection;
+import dev.nightjar.clientcore.remote.NettyConnector;
+import dev.nightjar.clientcore.remote.TlsSource;
+import dev.nightjar.fs.FileErrors;
+import dev.nightjar.proto.internal.StandbyState;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;

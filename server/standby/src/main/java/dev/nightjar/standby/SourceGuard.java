@@ -5,14 +5,14 @@
 package dev.nightjar.standby;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.KVGrpc;
-import dev.nightjar.api.etcdserverpb.RangeRequest;
-import dev.nightjar.api.etcdserverpb.WatchResponse;
-import dev.nightjar.api.v1.StandbyStatus;
-import dev.nightjar.api.v1.StandbyStatus.State;
-import dev.nightjar.rpc.Rpc;
-import dev.nightjar.rpc.RpcException;
-import dev.nightjar.rpc.remote.Endpoint;
+import dev.nightjar.clientcore.Rpc;
+import dev.nightjar.clientcore.RpcException;
+import dev.nightjar.clientcore.remote.Endpoint;
+import dev.nightjar.proto.etcdserverpb.KVGrpc;
+import dev.nightjar.proto.etcdserverpb.RangeRequest;
+import dev.nightjar.proto.etcdserverpb.WatchResponse;
+import dev.nightjar.proto.v1.StandbyStatus;
+import dev.nightjar.proto.v1.StandbyStatus.State;
 import dev.nightjar.standby.SourceMember.Responses;
 import java.io.IOException;
 import java.net.ConnectException;

@@ -6,32 +6,32 @@ package dev.nightjar.standby;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
-import dev.nightjar.api.etcdserverpb.ClusterGrpc;
-import dev.nightjar.api.etcdserverpb.KVGrpc;
-import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
-import dev.nightjar.api.etcdserverpb.MemberListRequest;
-import dev.nightjar.api.etcdserverpb.RangeRequest;
-import dev.nightjar.api.etcdserverpb.ResponseHeader;
-import dev.nightjar.api.etcdserverpb.SnapshotRequest;
-import dev.nightjar.api.etcdserverpb.SnapshotResponse;
-import dev.nightjar.api.etcdserverpb.StatusRequest;
-import dev.nightjar.api.etcdserverpb.StatusResponse;
-import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
-import dev.nightjar.api.etcdserverpb.WatchGrpc;
-import dev.nightjar.api.etcdserverpb.WatchRequest;
-import dev.nightjar.api.etcdserverpb.WatchResponse;
-import dev.nightjar.api.internal.StandbyState;
-import dev.nightjar.api.v1.FindRevisionRequest;
-import dev.nightjar.api.v1.HistoryGrpc;
-import dev.nightjar.api.v1.SubscribeRequest;
-import dev.nightjar.api.v1.SubscriptionGrpc;
-import dev.nightjar.rpc.Call;
-import dev.nightjar.rpc.CallbackThreads;
-import dev.nightjar.rpc.Errors;
-import dev.nightjar.rpc.Request;
-import dev.nightjar.rpc.Rpc;
-import dev.nightjar.rpc.RpcException;
-import dev.nightjar.rpc.remote.MemberConnection;
+import dev.nightjar.clientcore.Call;
+import dev.nightjar.clientcore.CallbackThreads;
+import dev.nightjar.clientcore.Errors;
+import dev.nightjar.clientcore.Request;
+import dev.nightjar.clientcore.Rpc;
+import dev.nightjar.clientcore.RpcException;
+import dev.nightjar.clientcore.remote.MemberConnection;
+import dev.nightjar.proto.etcdserverpb.ClusterGrpc;
+import dev.nightjar.proto.etcdserverpb.KVGrpc;
+import dev.nightjar.proto.etcdserverpb.MaintenanceGrpc;
+import dev.nightjar.proto.etcdserverpb.MemberListRequest;
+import dev.nightjar.proto.etcdserverpb.RangeRequest;
+import dev.nightjar.proto.etcdserverpb.ResponseHeader;
+import dev.nightjar.proto.etcdserverpb.SnapshotRequest;
+import dev.nightjar.proto.etcdserverpb.SnapshotResponse;
+import dev.nightjar.proto.etcdserverpb.StatusRequest;
+import dev.nightjar.proto.etcdserverpb.StatusResponse;
+import dev.nightjar.proto.etcdserverpb.WatchCreateRequest;
+import dev.nightjar.proto.etcdserverpb.WatchGrpc;
+import dev.nightjar.proto.etcdserverpb.WatchRequest;
+import dev.nightjar.proto.etcdserverpb.WatchResponse;
+import dev.nightjar.proto.internal.StandbyState;
+import dev.nightjar.proto.v1.FindRevisionRequest;
+import dev.nightjar.proto.v1.HistoryGrpc;
+import dev.nightjar.proto.v1.SubscribeRequest;
+import dev.nightjar.proto.v1.SubscriptionGrpc;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.io.ByteArrayInputStream;
@@ -232,7 +232,7 @@ final class SourceMember implements AutoCloseable {
     Responses subscribeAfter(long revision) {
         var request = SubscribeRequest.newBuilder()
                 .addRanges(
-                        dev.nightjar.api.v1.KeyRange.newBuilder().setKey(ZERO).setRangeEnd(ZERO))
+                        dev.nightjar.proto.v1.KeyRange.newBuilder().setKey(ZERO).setRangeEnd(ZERO))
                 .setChangesAfter(revision)
                 .setTimes(true)
                 .setAuthors(true);

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.standby;
 
-import dev.nightjar.api.v1.StandbyStatus;
+import dev.nightjar.proto.v1.StandbyStatus;
 import java.util.ArrayDeque;
 import java.util.Queue;
 

@@ -4,20 +4,20 @@
  */
 package dev.nightjar.standby;
 
-import dev.nightjar.api.internal.ForcedPromotion;
-import dev.nightjar.api.internal.StandbyCommand;
-import dev.nightjar.api.internal.StandbyState;
-import dev.nightjar.api.v1.StandbyStatus;
-import dev.nightjar.api.v1.StandbyStatus.State;
-import dev.nightjar.common.ThreadTracker;
-import dev.nightjar.core.apply.CommandType;
-import dev.nightjar.core.apply.LeaseCommand.LeaseRenewals;
-import dev.nightjar.core.cluster.StandbyRegistry;
-import dev.nightjar.core.lease.Lease;
-import dev.nightjar.core.lease.Lessor;
-import dev.nightjar.core.stamp.RevisionClock;
-import dev.nightjar.rpc.RpcException;
+import dev.nightjar.base.ThreadTracker;
+import dev.nightjar.clientcore.RpcException;
+import dev.nightjar.mvcc.stamp.RevisionClock;
+import dev.nightjar.proto.internal.ForcedPromotion;
+import dev.nightjar.proto.internal.StandbyCommand;
+import dev.nightjar.proto.internal.StandbyState;
+import dev.nightjar.proto.v1.StandbyStatus;
+import dev.nightjar.proto.v1.StandbyStatus.State;
 import dev.nightjar.standby.StandbyException.Kind;
+import dev.nightjar.state.apply.CommandType;
+import dev.nightjar.state.apply.LeaseCommand.LeaseRenewals;
+import dev.nightjar.state.cluster.StandbyRegistry;
+import dev.nightjar.state.lease.Lease;
+import dev.nightjar.state.lease.Lessor;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.standby;
 
-import dev.nightjar.rpc.remote.Endpoint;
+import dev.nightjar.clientcore.remote.Endpoint;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

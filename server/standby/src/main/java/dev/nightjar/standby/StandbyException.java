@@ -4,9 +4,9 @@
  */
 package dev.nightjar.standby;
 
-import dev.nightjar.common.fs.FileErrors;
-import dev.nightjar.rpc.Errors;
-import dev.nightjar.rpc.RpcException;
+import dev.nightjar.clientcore.Errors;
+import dev.nightjar.clientcore.RpcException;
+import dev.nightjar.fs.FileErrors;
 import java.io.UncheckedIOException;
 import java.util.Objects;
 import java.util.concurrent.CancellationException;

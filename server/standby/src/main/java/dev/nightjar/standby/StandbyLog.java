@@ -5,15 +5,15 @@
 package dev.nightjar.standby;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.internal.Chunk;
-import dev.nightjar.api.internal.StandbyCommand;
-import dev.nightjar.api.internal.StandbyState;
-import dev.nightjar.api.v1.StandbyStatus;
-import dev.nightjar.core.ApiError;
-import dev.nightjar.core.apply.CommandType;
-import dev.nightjar.core.apply.Registries;
-import dev.nightjar.core.apply.Result;
-import dev.nightjar.core.mvcc.MvccStore;
+import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.proto.internal.Chunk;
+import dev.nightjar.proto.internal.StandbyCommand;
+import dev.nightjar.proto.internal.StandbyState;
+import dev.nightjar.proto.v1.StandbyStatus;
+import dev.nightjar.state.ApiError;
+import dev.nightjar.state.apply.CommandType;
+import dev.nightjar.state.apply.Registries;
+import dev.nightjar.state.apply.Result;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Queue;

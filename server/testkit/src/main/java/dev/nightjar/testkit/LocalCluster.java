@@ -4,8 +4,8 @@
  */
 package dev.nightjar.testkit;
 
-import dev.nightjar.server.StartupException;
-import dev.nightjar.server.config.ServerConfig;
+import dev.nightjar.config.ServerConfig;
+import dev.nightjar.member.StartupException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,11 +4,11 @@
  */
 package dev.nightjar.testkit;
 
-import dev.nightjar.common.fs.FileHandle;
-import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.common.fs.FileSystem.OpenMode;
-import dev.nightjar.common.fs.ForwardingFileSystem;
-import dev.nightjar.common.fs.PageCache;
+import dev.nightjar.fs.FileHandle;
+import dev.nightjar.fs.FileSystem;
+import dev.nightjar.fs.FileSystem.OpenMode;
+import dev.nightjar.fs.ForwardingFileSystem;
+import dev.nightjar.fs.PageCache;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

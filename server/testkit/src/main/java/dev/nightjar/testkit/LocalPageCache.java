@@ -5,7 +5,7 @@
 package dev.nightjar.testkit;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.nightjar.common.fs.PageCache;
+import dev.nightjar.fs.PageCache;
 import java.lang.foreign.MemorySegment;
 import java.time.Duration;
 import java.util.BitSet;

@@ -5,9 +5,9 @@
 package dev.nightjar.testkit;
 
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.server.peer.PeerChannel;
-import dev.nightjar.server.peer.PeerException;
-import dev.nightjar.server.peer.PeerNetwork;
+import dev.nightjar.node.peer.PeerChannel;
+import dev.nightjar.node.peer.PeerException;
+import dev.nightjar.node.peer.PeerNetwork;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.OptionalLong;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.testkit;
 
-import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.fs.FileSystem;
 import java.io.IOException;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;

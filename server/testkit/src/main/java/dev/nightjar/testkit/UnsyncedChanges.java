@@ -4,7 +4,7 @@
  */
 package dev.nightjar.testkit;
 
-import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.fs.FileHandle;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.testkit;
 
-import dev.nightjar.server.rpc.ForwardingCall;
+import dev.nightjar.services.ForwardingCall;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
 import io.grpc.Status;

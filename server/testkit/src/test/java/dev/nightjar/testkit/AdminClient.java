@@ -4,21 +4,21 @@
  */
 package dev.nightjar.testkit;
 
-import dev.nightjar.api.etcdserverpb.ClusterGrpc;
-import dev.nightjar.api.etcdserverpb.MaintenanceGrpc;
-import dev.nightjar.api.etcdserverpb.Member;
-import dev.nightjar.api.etcdserverpb.MemberAddRequest;
-import dev.nightjar.api.etcdserverpb.MemberListRequest;
-import dev.nightjar.api.etcdserverpb.MemberPromoteRequest;
-import dev.nightjar.api.etcdserverpb.MemberRemoveRequest;
-import dev.nightjar.api.etcdserverpb.MemberUpdateRequest;
-import dev.nightjar.api.etcdserverpb.MoveLeaderRequest;
-import dev.nightjar.api.etcdserverpb.StatusRequest;
-import dev.nightjar.api.etcdserverpb.StatusResponse;
-import dev.nightjar.api.v1.AddReplicaRequest;
-import dev.nightjar.api.v1.AdminGrpc;
-import dev.nightjar.api.v1.DescribeClusterRequest;
-import dev.nightjar.api.v1.DescribeClusterResponse;
+import dev.nightjar.proto.etcdserverpb.ClusterGrpc;
+import dev.nightjar.proto.etcdserverpb.MaintenanceGrpc;
+import dev.nightjar.proto.etcdserverpb.Member;
+import dev.nightjar.proto.etcdserverpb.MemberAddRequest;
+import dev.nightjar.proto.etcdserverpb.MemberListRequest;
+import dev.nightjar.proto.etcdserverpb.MemberPromoteRequest;
+import dev.nightjar.proto.etcdserverpb.MemberRemoveRequest;
+import dev.nightjar.proto.etcdserverpb.MemberUpdateRequest;
+import dev.nightjar.proto.etcdserverpb.MoveLeaderRequest;
+import dev.nightjar.proto.etcdserverpb.StatusRequest;
+import dev.nightjar.proto.etcdserverpb.StatusResponse;
+import dev.nightjar.proto.v1.AddReplicaRequest;
+import dev.nightjar.proto.v1.AdminGrpc;
+import dev.nightjar.proto.v1.DescribeClusterRequest;
+import dev.nightjar.proto.v1.DescribeClusterResponse;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
 import java.util.List;

@@ -7,9 +7,9 @@ package dev.nightjar.testkit;
 import static dev.nightjar.wire.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.api.etcdserverpb.AlarmMember;
-import dev.nightjar.api.etcdserverpb.AlarmRequest;
-import dev.nightjar.api.etcdserverpb.AlarmType;
+import dev.nightjar.proto.etcdserverpb.AlarmMember;
+import dev.nightjar.proto.etcdserverpb.AlarmRequest;
+import dev.nightjar.proto.etcdserverpb.AlarmType;
 import io.grpc.Status;
 import java.util.List;
 import org.junit.jupiter.api.Tag;

@@ -8,12 +8,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.util.concurrent.ListenableFuture;
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.KVGrpc;
-import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
-import dev.nightjar.api.etcdserverpb.LeaseGrpc;
-import dev.nightjar.api.etcdserverpb.PutRequest;
-import dev.nightjar.api.etcdserverpb.PutResponse;
-import dev.nightjar.api.etcdserverpb.RangeRequest;
+import dev.nightjar.proto.etcdserverpb.KVGrpc;
+import dev.nightjar.proto.etcdserverpb.LeaseGrantRequest;
+import dev.nightjar.proto.etcdserverpb.LeaseGrpc;
+import dev.nightjar.proto.etcdserverpb.PutRequest;
+import dev.nightjar.proto.etcdserverpb.PutResponse;
+import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
 import java.util.ArrayList;

@@ -7,8 +7,8 @@ package dev.nightjar.testkit;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.api.etcdserverpb.AuthGrpc;
-import dev.nightjar.api.etcdserverpb.AuthenticateRequest;
+import dev.nightjar.proto.etcdserverpb.AuthGrpc;
+import dev.nightjar.proto.etcdserverpb.AuthenticateRequest;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;

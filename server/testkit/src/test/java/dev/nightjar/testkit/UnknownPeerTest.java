@@ -6,14 +6,14 @@ package dev.nightjar.testkit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.api.etcdserverpb.AuthGrpc;
-import dev.nightjar.api.etcdserverpb.AuthRoleAddRequest;
-import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
-import dev.nightjar.api.etcdserverpb.LeaseGrpc;
-import dev.nightjar.api.etcdserverpb.ResponseHeader;
-import dev.nightjar.server.StartupException;
-import dev.nightjar.server.config.Version;
-import dev.nightjar.server.peer.PeerChannel;
+import dev.nightjar.config.Version;
+import dev.nightjar.member.StartupException;
+import dev.nightjar.node.peer.PeerChannel;
+import dev.nightjar.proto.etcdserverpb.AuthGrpc;
+import dev.nightjar.proto.etcdserverpb.AuthRoleAddRequest;
+import dev.nightjar.proto.etcdserverpb.LeaseGrantRequest;
+import dev.nightjar.proto.etcdserverpb.LeaseGrpc;
+import dev.nightjar.proto.etcdserverpb.ResponseHeader;
 import dev.nightjar.testkit.ClusterSettings.MemberPorts;
 import io.grpc.CallOptions;
 import io.grpc.ClientInterceptors;

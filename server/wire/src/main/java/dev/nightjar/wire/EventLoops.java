@@ -4,7 +4,7 @@
  */
 package dev.nightjar.wire;
 
-import dev.nightjar.common.Supervisor;
+import dev.nightjar.base.Supervisor;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.ChannelOption;

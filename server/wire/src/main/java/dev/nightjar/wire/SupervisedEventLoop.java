@@ -4,8 +4,8 @@
  */
 package dev.nightjar.wire;
 
-import dev.nightjar.common.Heap;
-import dev.nightjar.common.Supervisor;
+import dev.nightjar.base.Heap;
+import dev.nightjar.base.Supervisor;
 import io.netty.channel.IoEventLoopGroup;
 import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.SingleThreadIoEventLoop;

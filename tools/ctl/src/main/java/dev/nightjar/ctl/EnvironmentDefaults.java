@@ -4,8 +4,8 @@
  */
 package dev.nightjar.ctl;
 
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
 import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;

@@ -58,7 +58,7 @@ class EtcdctlScriptTest {
         if (etcdctl.isEmpty()) {
             etcdctl = Path.of("target/etcdctl").toAbsolutePath().toString();
             Process go = new ProcessBuilder("go", "build", "-trimpath", "-o", etcdctl, "go.etcd.io/etcd/etcdctl/v3")
-                    .directory(new File("../../tests/verify/clients/peers"))
+                    .directory(new File("../../tests/integration/clients/peers"))
                     .redirectErrorStream(true)
                     .start();
             String output = new String(read(go.getInputStream()), StandardCharsets.UTF_8);

@@ -9,11 +9,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpsConfigurator;
 import com.sun.net.httpserver.HttpsServer;
-import dev.nightjar.ctl.client.CallSettings;
-import dev.nightjar.ctl.client.ConnectionOptions;
-import dev.nightjar.ctl.client.ConnectionOptions.Tls;
-import dev.nightjar.ctl.client.Endpoint;
-import dev.nightjar.ctl.client.MemberHttpClient;
+import dev.nightjar.ctl.connection.CallSettings;
+import dev.nightjar.ctl.connection.ConnectionOptions;
+import dev.nightjar.ctl.connection.ConnectionOptions.Tls;
+import dev.nightjar.ctl.connection.Endpoint;
+import dev.nightjar.ctl.connection.MemberHttpClient;
 import io.grpc.netty.GrpcSslContexts;
 import io.netty.handler.ssl.ClientAuth;
 import io.netty.handler.ssl.SslContext;

@@ -4,19 +4,19 @@
  */
 package dev.nightjar.junit.internal;
 
-import dev.nightjar.api.authpb.Permission;
-import dev.nightjar.api.authpb.Role;
-import dev.nightjar.api.authpb.User;
-import dev.nightjar.api.etcdserverpb.AuthDisableRequest;
-import dev.nightjar.api.etcdserverpb.AuthEnableRequest;
-import dev.nightjar.api.etcdserverpb.AuthGrpc;
-import dev.nightjar.api.etcdserverpb.AuthRoleAddRequest;
-import dev.nightjar.api.etcdserverpb.AuthRoleDeleteRequest;
-import dev.nightjar.api.etcdserverpb.AuthRoleGrantPermissionRequest;
-import dev.nightjar.api.etcdserverpb.AuthUserAddRequest;
-import dev.nightjar.api.etcdserverpb.AuthUserDeleteRequest;
-import dev.nightjar.api.etcdserverpb.AuthUserGrantRoleRequest;
-import dev.nightjar.core.auth.AuthSnapshot;
+import dev.nightjar.proto.authpb.Permission;
+import dev.nightjar.proto.authpb.Role;
+import dev.nightjar.proto.authpb.User;
+import dev.nightjar.proto.etcdserverpb.AuthDisableRequest;
+import dev.nightjar.proto.etcdserverpb.AuthEnableRequest;
+import dev.nightjar.proto.etcdserverpb.AuthGrpc;
+import dev.nightjar.proto.etcdserverpb.AuthRoleAddRequest;
+import dev.nightjar.proto.etcdserverpb.AuthRoleDeleteRequest;
+import dev.nightjar.proto.etcdserverpb.AuthRoleGrantPermissionRequest;
+import dev.nightjar.proto.etcdserverpb.AuthUserAddRequest;
+import dev.nightjar.proto.etcdserverpb.AuthUserDeleteRequest;
+import dev.nightjar.proto.etcdserverpb.AuthUserGrantRoleRequest;
+import dev.nightjar.state.auth.AuthSnapshot;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;

@@ -7,7 +7,7 @@ package dev.nightjar.junit.internal;
 import static dev.nightjar.junit.internal.Host.path;
 
 import dev.nightjar.StartException;
-import dev.nightjar.server.config.Version;
+import dev.nightjar.config.Version;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;

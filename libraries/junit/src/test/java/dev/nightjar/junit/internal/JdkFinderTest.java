@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.StartException;
-import dev.nightjar.server.config.Version;
+import dev.nightjar.config.Version;
 import java.io.File;
 import java.io.IOException;
 import java.net.URLClassLoader;

@@ -16,7 +16,7 @@ import com.alipay.sofa.jraft.storage.RaftMetaStorage;
 import com.alipay.sofa.jraft.storage.SnapshotStorage;
 import com.alipay.sofa.jraft.util.concurrent.FixedThreadsExecutorGroup;
 import com.alipay.sofa.jraft.util.concurrent.SingleThreadExecutor;
-import dev.nightjar.common.SerialExecutor;
+import dev.nightjar.base.SerialExecutor;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.jraft.rpc.PeerIds;
 import dev.nightjar.consensus.jraft.rpc.PeerRpcFactory;

@@ -4,11 +4,11 @@
  */
 package dev.nightjar.consensus.jraft;
 
-import dev.nightjar.common.Supervisor;
-import dev.nightjar.common.TaskRunner;
-import dev.nightjar.common.ThreadTracker;
+import dev.nightjar.base.Supervisor;
+import dev.nightjar.base.TaskRunner;
+import dev.nightjar.base.ThreadTracker;
+import dev.nightjar.consensus.jraft.persistence.VoteStorage;
 import dev.nightjar.consensus.jraft.rpc.PeerLatency;
-import dev.nightjar.consensus.jraft.storage.VoteStorage;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;

@@ -5,15 +5,15 @@
 package dev.nightjar.consensus.jraft;
 
 import com.alipay.sofa.jraft.entity.LogEntry;
-import dev.nightjar.common.ThreadTracker;
-import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.common.fs.ForwardingFileSystem;
+import dev.nightjar.base.ThreadTracker;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.LogCorruptException;
-import dev.nightjar.consensus.jraft.storage.LogStorageAdapter;
-import dev.nightjar.consensus.jraft.storage.SnapshotFiles;
+import dev.nightjar.consensus.jraft.persistence.LogStorageAdapter;
+import dev.nightjar.consensus.jraft.persistence.SnapshotFiles;
 import dev.nightjar.consensus.log.LogOptions;
 import dev.nightjar.consensus.log.RaftLog;
+import dev.nightjar.fs.FileSystem;
+import dev.nightjar.fs.ForwardingFileSystem;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.consensus.jraft;
 
-import dev.nightjar.common.TaskRunner;
+import dev.nightjar.base.TaskRunner;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 

@@ -5,8 +5,8 @@
 package dev.nightjar.consensus.jraft;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.nightjar.common.Supervisor;
-import dev.nightjar.common.TaskRunner;
+import dev.nightjar.base.Supervisor;
+import dev.nightjar.base.TaskRunner;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.ConsensusException;
 import dev.nightjar.consensus.MemberId;

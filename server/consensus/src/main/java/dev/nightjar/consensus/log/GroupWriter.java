@@ -4,7 +4,7 @@
  */
 package dev.nightjar.consensus.log;
 
-import dev.nightjar.common.fs.FileSystem;
+import dev.nightjar.fs.FileSystem;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;

@@ -4,14 +4,14 @@
  */
 package dev.nightjar.consensus.log;
 
-import dev.nightjar.common.fs.FileHandle;
-import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.common.fs.FileSystem.OpenMode;
-import dev.nightjar.common.fs.ForwardingFileSystem;
-import dev.nightjar.common.fs.ReadOnlyFileSystem;
 import dev.nightjar.consensus.LogCorruptException;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.RaftLogCheck;
+import dev.nightjar.fs.FileHandle;
+import dev.nightjar.fs.FileSystem;
+import dev.nightjar.fs.FileSystem.OpenMode;
+import dev.nightjar.fs.ForwardingFileSystem;
+import dev.nightjar.fs.ReadOnlyFileSystem;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;

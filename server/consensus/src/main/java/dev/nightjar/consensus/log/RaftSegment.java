@@ -4,7 +4,7 @@
  */
 package dev.nightjar.consensus.log;
 
-import dev.nightjar.common.fs.FileHandle;
+import dev.nightjar.fs.FileHandle;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.Arrays;

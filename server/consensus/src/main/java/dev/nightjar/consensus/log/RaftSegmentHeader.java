@@ -4,8 +4,8 @@
  */
 package dev.nightjar.consensus.log;
 
-import dev.nightjar.common.fs.FileHandle;
 import dev.nightjar.consensus.LogCorruptException;
+import dev.nightjar.fs.FileHandle;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.HexFormat;

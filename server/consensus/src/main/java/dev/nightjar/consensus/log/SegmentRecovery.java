@@ -4,8 +4,8 @@
  */
 package dev.nightjar.consensus.log;
 
-import dev.nightjar.common.fs.FileWindow;
 import dev.nightjar.consensus.LogCorruptException;
+import dev.nightjar.fs.FileWindow;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;

@@ -4,16 +4,16 @@
  */
 package dev.nightjar.consensus.jraft;
 
-import dev.nightjar.common.fs.FileHandle;
-import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.common.fs.FileSystem.OpenMode;
-import dev.nightjar.common.fs.ForwardingFileSystem;
-import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.StateMachine;
 import dev.nightjar.consensus.Transport;
 import dev.nightjar.consensus.log.FaultyLogFileSystem;
+import dev.nightjar.fs.FileHandle;
+import dev.nightjar.fs.FileSystem;
+import dev.nightjar.fs.FileSystem.OpenMode;
+import dev.nightjar.fs.ForwardingFileSystem;
+import dev.nightjar.fs.testing.TestFileSystems;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,10 +4,10 @@
  */
 package dev.nightjar.consensus.log;
 
-import dev.nightjar.common.fs.FileHandle;
-import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.common.fs.FileSystem.OpenMode;
-import dev.nightjar.common.fs.ForwardingFileSystem;
+import dev.nightjar.fs.FileHandle;
+import dev.nightjar.fs.FileSystem;
+import dev.nightjar.fs.FileSystem.OpenMode;
+import dev.nightjar.fs.ForwardingFileSystem;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicInteger;

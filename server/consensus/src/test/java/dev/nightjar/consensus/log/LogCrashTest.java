@@ -6,7 +6,7 @@ package dev.nightjar.consensus.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.fs.testing.AlsoWithWindowsRules;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

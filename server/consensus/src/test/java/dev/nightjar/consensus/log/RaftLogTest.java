@@ -7,10 +7,10 @@ package dev.nightjar.consensus.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
-import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.consensus.LogObserver;
+import dev.nightjar.fs.FileSystem;
+import dev.nightjar.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.fs.testing.TestFileSystems;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -6,9 +6,9 @@ package dev.nightjar.consensus.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.common.fs.FileHandle;
-import dev.nightjar.common.fs.ForwardingFileSystem;
 import dev.nightjar.consensus.LogObserver;
+import dev.nightjar.fs.FileHandle;
+import dev.nightjar.fs.ForwardingFileSystem;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

@@ -6,9 +6,9 @@ package dev.nightjar.consensus.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.common.fs.testing.TestFileSystems;
 import dev.nightjar.consensus.LogObserver;
+import dev.nightjar.fs.FileSystem;
+import dev.nightjar.fs.testing.TestFileSystems;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

@@ -7,8 +7,8 @@ package dev.nightjar.consensus.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.common.fs.testing.AlsoWithWindowsRules;
 import dev.nightjar.consensus.LogCorruptException;
+import dev.nightjar.fs.testing.AlsoWithWindowsRules;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.wire.grpc;
 
-import dev.nightjar.common.Supervisor;
+import dev.nightjar.base.Supervisor;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
 import dev.nightjar.wire.http2.ServerStream;

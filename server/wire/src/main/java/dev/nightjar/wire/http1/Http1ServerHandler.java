@@ -4,7 +4,7 @@
  */
 package dev.nightjar.wire.http1;
 
-import dev.nightjar.common.Supervisor;
+import dev.nightjar.base.Supervisor;
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.memory.ConnectionAccount;
 import dev.nightjar.wire.memory.ResourcePool;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.wire.http2;
 
-import dev.nightjar.common.Supervisor;
+import dev.nightjar.base.Supervisor;
 import dev.nightjar.wire.TimeSlicedQueue;
 import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.memory.CallAccount;

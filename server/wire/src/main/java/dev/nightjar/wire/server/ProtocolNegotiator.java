@@ -4,7 +4,7 @@
  */
 package dev.nightjar.wire.server;
 
-import dev.nightjar.common.Supervisor;
+import dev.nightjar.base.Supervisor;
 import dev.nightjar.wire.TlsHandlers;
 import dev.nightjar.wire.TlsSession;
 import dev.nightjar.wire.WireTls;

@@ -4,9 +4,9 @@
  */
 package dev.nightjar.ctl.command;
 
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.KeyRange;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.ctl.connection.KeyRange;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

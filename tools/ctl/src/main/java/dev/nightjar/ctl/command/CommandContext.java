@@ -4,17 +4,17 @@
  */
 package dev.nightjar.ctl.command;
 
-import dev.nightjar.ctl.client.CallSettings;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.ConnectionOptions;
-import dev.nightjar.ctl.client.ConnectionOptions.Tls;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.Endpoint;
+import dev.nightjar.clientcore.Credentials;
+import dev.nightjar.clientcore.Credentials.Token;
+import dev.nightjar.ctl.connection.CallSettings;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.ConnectionOptions;
+import dev.nightjar.ctl.connection.ConnectionOptions.Tls;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.Endpoint;
 import dev.nightjar.ctl.print.Output;
 import dev.nightjar.ctl.print.OutputFormat;
 import dev.nightjar.ctl.print.Printer;
-import dev.nightjar.rpc.Credentials;
-import dev.nightjar.rpc.Credentials.Token;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

@@ -4,12 +4,12 @@
  */
 package dev.nightjar.ctl.command;
 
+import dev.nightjar.base.GoDuration;
 import dev.nightjar.cli.HelpLayout;
 import dev.nightjar.cli.Moment;
 import dev.nightjar.cli.UsageErrors;
-import dev.nightjar.common.GoDuration;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
 import java.time.Duration;
 import java.util.List;
 import picocli.CommandLine;

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.ctl.command;
 
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
 import picocli.CommandLine.Option;
 
 /** The {@code --yes} option of the commands that print a plan before they act. A picocli mixin. */

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.ctl.command;
 
-import dev.nightjar.ctl.client.CtlException;
+import dev.nightjar.ctl.connection.CtlException;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;

@@ -6,8 +6,8 @@ package dev.nightjar.ctl.command;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.cli.text.RawText;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;

@@ -4,11 +4,11 @@
  */
 package dev.nightjar.ctl.command;
 
-import dev.nightjar.api.v1.FindRevisionResponse;
 import dev.nightjar.cli.Moment;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.proto.v1.FindRevisionResponse;
 import java.time.Instant;
 
 /** Asks a server for the revision of a {@link Moment}. */

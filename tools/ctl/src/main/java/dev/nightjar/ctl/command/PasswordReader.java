@@ -4,9 +4,9 @@
  */
 package dev.nightjar.ctl.command;
 
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.rpc.Credentials.Password;
+import dev.nightjar.clientcore.Credentials.Password;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

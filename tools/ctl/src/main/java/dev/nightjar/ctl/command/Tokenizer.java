@@ -5,8 +5,8 @@
 package dev.nightjar.ctl.command;
 
 import dev.nightjar.cli.text.RawText;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -8,12 +8,12 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
-import dev.nightjar.api.etcdserverpb.AlarmMember;
-import dev.nightjar.api.etcdserverpb.AlarmType;
-import dev.nightjar.api.mvccpb.Event;
-import dev.nightjar.api.mvccpb.KeyValue;
-import dev.nightjar.api.v1.SubscribeResponse;
-import dev.nightjar.ctl.client.KeyRange;
+import dev.nightjar.ctl.connection.KeyRange;
+import dev.nightjar.proto.etcdserverpb.AlarmMember;
+import dev.nightjar.proto.etcdserverpb.AlarmType;
+import dev.nightjar.proto.mvccpb.Event;
+import dev.nightjar.proto.mvccpb.KeyValue;
+import dev.nightjar.proto.v1.SubscribeResponse;
 import java.util.List;
 
 /** Formats individual values like etcdctl. */

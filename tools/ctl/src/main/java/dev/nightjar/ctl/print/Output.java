@@ -5,8 +5,8 @@
 package dev.nightjar.ctl.print;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.io.UncheckedIOException;

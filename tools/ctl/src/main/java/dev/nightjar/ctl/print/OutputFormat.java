@@ -4,8 +4,8 @@
  */
 package dev.nightjar.ctl.print;
 
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
 import java.util.Arrays;
 import java.util.Iterator;
 import java.util.Locale;

@@ -6,11 +6,11 @@ package dev.nightjar.ctl.print;
 
 import static dev.nightjar.ctl.print.StatusText.add;
 
-import dev.nightjar.api.v1.PromoteStandbyResponse;
-import dev.nightjar.api.v1.StandbyStatus;
-import dev.nightjar.api.v1.StandbyStatus.State;
 import dev.nightjar.cli.Moment;
 import dev.nightjar.cli.text.Quoted;
+import dev.nightjar.proto.v1.PromoteStandbyResponse;
+import dev.nightjar.proto.v1.StandbyStatus;
+import dev.nightjar.proto.v1.StandbyStatus.State;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -4,9 +4,9 @@
  */
 package dev.nightjar.ctl.print;
 
-import dev.nightjar.api.etcdserverpb.StatusResponse;
 import dev.nightjar.cli.text.Numbers;
 import dev.nightjar.ctl.print.Printer.EndpointStatus;
+import dev.nightjar.proto.etcdserverpb.StatusResponse;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -4,9 +4,9 @@
  */
 package dev.nightjar.ctl.print;
 
-import dev.nightjar.api.etcdserverpb.MemberListResponse;
-import dev.nightjar.api.v1.DescribeUsageResponse;
-import dev.nightjar.api.v1.ListWatchersResponse;
+import dev.nightjar.proto.etcdserverpb.MemberListResponse;
+import dev.nightjar.proto.v1.DescribeUsageResponse;
+import dev.nightjar.proto.v1.ListWatchersResponse;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;

@@ -4,14 +4,14 @@
  */
 package dev.nightjar.ctl.print;
 
-import dev.nightjar.api.etcdserverpb.Member;
-import dev.nightjar.api.etcdserverpb.MemberListResponse;
-import dev.nightjar.api.etcdserverpb.StatusResponse;
+import dev.nightjar.base.GoDuration;
 import dev.nightjar.cli.text.Numbers;
-import dev.nightjar.common.GoDuration;
 import dev.nightjar.ctl.print.Printer.EndpointHashKv;
 import dev.nightjar.ctl.print.Printer.EndpointHealth;
 import dev.nightjar.ctl.print.Printer.EndpointStatus;
+import dev.nightjar.proto.etcdserverpb.Member;
+import dev.nightjar.proto.etcdserverpb.MemberListResponse;
+import dev.nightjar.proto.etcdserverpb.StatusResponse;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;

@@ -4,13 +4,13 @@
  */
 package dev.nightjar.ctl.print;
 
-import dev.nightjar.api.v1.DescribeUsageResponse;
-import dev.nightjar.api.v1.KeyUsage;
-import dev.nightjar.api.v1.MemoryUsage;
-import dev.nightjar.api.v1.PrefixUsage;
-import dev.nightjar.api.v1.Usage;
 import dev.nightjar.cli.text.Numbers;
 import dev.nightjar.cli.text.Quoted;
+import dev.nightjar.proto.v1.DescribeUsageResponse;
+import dev.nightjar.proto.v1.KeyUsage;
+import dev.nightjar.proto.v1.MemoryUsage;
+import dev.nightjar.proto.v1.PrefixUsage;
+import dev.nightjar.proto.v1.Usage;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -4,13 +4,13 @@
  */
 package dev.nightjar.ctl.print;
 
-import dev.nightjar.api.v1.KeyRange;
-import dev.nightjar.api.v1.ListWatchersResponse;
-import dev.nightjar.api.v1.StreamInfo;
-import dev.nightjar.api.v1.WatcherInfo;
-import dev.nightjar.api.v1.WatcherTotals;
 import dev.nightjar.cli.text.Numbers;
 import dev.nightjar.cli.text.Quoted;
+import dev.nightjar.proto.v1.KeyRange;
+import dev.nightjar.proto.v1.ListWatchersResponse;
+import dev.nightjar.proto.v1.StreamInfo;
+import dev.nightjar.proto.v1.WatcherInfo;
+import dev.nightjar.proto.v1.WatcherTotals;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;

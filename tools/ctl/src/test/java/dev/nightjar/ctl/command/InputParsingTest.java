@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.cli.text.RawText;
-import dev.nightjar.ctl.client.CtlException;
+import dev.nightjar.ctl.connection.CtlException;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;

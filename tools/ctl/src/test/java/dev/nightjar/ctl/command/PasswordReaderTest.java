@@ -7,7 +7,7 @@ package dev.nightjar.ctl.command;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
-import dev.nightjar.ctl.client.CtlException;
+import dev.nightjar.ctl.connection.CtlException;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;

@@ -6,7 +6,7 @@ package com.alipay.sofa.jraft.rpc;
 
 import com.alipay.sofa.jraft.Closure;
 import com.alipay.sofa.jraft.Status;
-import dev.nightjar.common.Supervisor;
+import dev.nightjar.base.Supervisor;
 import dev.nightjar.consensus.jraft.JraftTasks;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;

@@ -5,7 +5,7 @@
 package com.alipay.sofa.jraft.util;
 
 import com.lmax.disruptor.ExceptionHandler;
-import dev.nightjar.common.Supervisor;
+import dev.nightjar.base.Supervisor;
 import org.jspecify.annotations.NullMarked;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

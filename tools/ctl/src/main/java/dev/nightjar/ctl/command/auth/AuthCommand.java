@@ -4,16 +4,16 @@
  */
 package dev.nightjar.ctl.command.auth;
 
-import dev.nightjar.api.etcdserverpb.AuthDisableRequest;
-import dev.nightjar.api.etcdserverpb.AuthEnableRequest;
-import dev.nightjar.api.etcdserverpb.AuthGrpc.AuthBlockingStub;
-import dev.nightjar.api.etcdserverpb.AuthRoleAddRequest;
-import dev.nightjar.api.etcdserverpb.AuthStatusRequest;
-import dev.nightjar.api.etcdserverpb.AuthUserGrantRoleRequest;
-import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandGroup;
+import dev.nightjar.ctl.connection.Connection;
 import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.proto.etcdserverpb.AuthDisableRequest;
+import dev.nightjar.proto.etcdserverpb.AuthEnableRequest;
+import dev.nightjar.proto.etcdserverpb.AuthGrpc.AuthBlockingStub;
+import dev.nightjar.proto.etcdserverpb.AuthRoleAddRequest;
+import dev.nightjar.proto.etcdserverpb.AuthStatusRequest;
+import dev.nightjar.proto.etcdserverpb.AuthUserGrantRoleRequest;
 import io.grpc.StatusRuntimeException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

@@ -5,11 +5,11 @@
 package dev.nightjar.ctl.command.auth;
 
 import com.google.protobuf.Message;
-import dev.nightjar.api.etcdserverpb.AuthGrpc.AuthBlockingStub;
 import dev.nightjar.cli.text.RawText;
-import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.command.CommandGroup;
+import dev.nightjar.ctl.connection.Connection;
 import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.proto.etcdserverpb.AuthGrpc.AuthBlockingStub;
 import java.util.function.Function;
 
 /** Base class of the {@code user} and {@code role} command groups. */

@@ -4,20 +4,20 @@
  */
 package dev.nightjar.ctl.command.auth;
 
-import dev.nightjar.api.authpb.UserAddOptions;
-import dev.nightjar.api.etcdserverpb.AuthRoleGetRequest;
-import dev.nightjar.api.etcdserverpb.AuthUserAddRequest;
-import dev.nightjar.api.etcdserverpb.AuthUserChangePasswordRequest;
-import dev.nightjar.api.etcdserverpb.AuthUserDeleteRequest;
-import dev.nightjar.api.etcdserverpb.AuthUserGetRequest;
-import dev.nightjar.api.etcdserverpb.AuthUserGrantRoleRequest;
-import dev.nightjar.api.etcdserverpb.AuthUserListRequest;
-import dev.nightjar.api.etcdserverpb.AuthUserRevokeRoleRequest;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.CtlException;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.PasswordReader;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.CtlException;
 import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.proto.authpb.UserAddOptions;
+import dev.nightjar.proto.etcdserverpb.AuthRoleGetRequest;
+import dev.nightjar.proto.etcdserverpb.AuthUserAddRequest;
+import dev.nightjar.proto.etcdserverpb.AuthUserChangePasswordRequest;
+import dev.nightjar.proto.etcdserverpb.AuthUserDeleteRequest;
+import dev.nightjar.proto.etcdserverpb.AuthUserGetRequest;
+import dev.nightjar.proto.etcdserverpb.AuthUserGrantRoleRequest;
+import dev.nightjar.proto.etcdserverpb.AuthUserListRequest;
+import dev.nightjar.proto.etcdserverpb.AuthUserRevokeRoleRequest;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;

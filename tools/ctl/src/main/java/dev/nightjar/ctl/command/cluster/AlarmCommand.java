@@ -4,13 +4,13 @@
  */
 package dev.nightjar.ctl.command.cluster;
 
-import dev.nightjar.api.etcdserverpb.AlarmMember;
-import dev.nightjar.api.etcdserverpb.AlarmRequest;
-import dev.nightjar.api.etcdserverpb.AlarmResponse;
-import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandGroup;
+import dev.nightjar.ctl.connection.Connection;
 import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.proto.etcdserverpb.AlarmMember;
+import dev.nightjar.proto.etcdserverpb.AlarmRequest;
+import dev.nightjar.proto.etcdserverpb.AlarmResponse;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;

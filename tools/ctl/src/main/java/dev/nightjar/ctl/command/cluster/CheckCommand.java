@@ -4,15 +4,15 @@
  */
 package dev.nightjar.ctl.command.cluster;
 
+import dev.nightjar.base.GoDuration;
 import dev.nightjar.cli.ProgressBar;
-import dev.nightjar.common.GoDuration;
-import dev.nightjar.ctl.client.ConnectionOptions;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.MemberHttpClient;
 import dev.nightjar.ctl.command.CommandGroup;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.cluster.LoadGenerator.LoadStats;
+import dev.nightjar.ctl.connection.ConnectionOptions;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.ctl.connection.MemberHttpClient;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.concurrent.atomic.AtomicInteger;

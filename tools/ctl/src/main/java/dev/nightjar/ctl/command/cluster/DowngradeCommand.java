@@ -4,13 +4,13 @@
  */
 package dev.nightjar.ctl.command.cluster;
 
-import dev.nightjar.api.etcdserverpb.DowngradeRequest;
-import dev.nightjar.api.etcdserverpb.DowngradeRequest.DowngradeAction;
-import dev.nightjar.api.etcdserverpb.DowngradeResponse;
-import dev.nightjar.ctl.client.Connection;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandGroup;
+import dev.nightjar.ctl.connection.Connection;
 import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.proto.etcdserverpb.DowngradeRequest;
+import dev.nightjar.proto.etcdserverpb.DowngradeRequest.DowngradeAction;
+import dev.nightjar.proto.etcdserverpb.DowngradeResponse;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;

@@ -4,17 +4,17 @@
  */
 package dev.nightjar.ctl.command.cluster;
 
-import dev.nightjar.api.etcdserverpb.MoveLeaderRequest;
-import dev.nightjar.api.etcdserverpb.StatusRequest;
-import dev.nightjar.api.etcdserverpb.StatusResponse;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.ConnectionOptions;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.Endpoint;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CtlCommand;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.ConnectionOptions;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.Endpoint;
 import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.proto.etcdserverpb.MoveLeaderRequest;
+import dev.nightjar.proto.etcdserverpb.StatusRequest;
+import dev.nightjar.proto.etcdserverpb.StatusResponse;
 import io.grpc.StatusRuntimeException;
 import java.util.List;
 import java.util.stream.Collectors;

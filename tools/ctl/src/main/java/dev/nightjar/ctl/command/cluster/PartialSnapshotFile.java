@@ -4,7 +4,7 @@
  */
 package dev.nightjar.ctl.command.cluster;
 
-import dev.nightjar.common.fs.OwnerOnlyFiles;
+import dev.nightjar.fs.OwnerOnlyFiles;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.channels.Channels;

@@ -5,14 +5,14 @@
 package dev.nightjar.ctl.command.cluster;
 
 import dev.nightjar.cli.ProgressBar;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.ConnectionOptions;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.Endpoint;
-import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.RpcErrors;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandGroup;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.ConnectionOptions;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.Endpoint;
+import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.ctl.connection.RpcErrors;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.net.ConnectException;

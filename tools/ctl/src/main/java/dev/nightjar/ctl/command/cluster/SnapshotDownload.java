@@ -4,11 +4,11 @@
  */
 package dev.nightjar.ctl.command.cluster;
 
-import dev.nightjar.api.etcdserverpb.SnapshotRequest;
-import dev.nightjar.api.etcdserverpb.SnapshotResponse;
 import dev.nightjar.cli.ProgressBar;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.CtlException;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.proto.etcdserverpb.SnapshotRequest;
+import dev.nightjar.proto.etcdserverpb.SnapshotResponse;
 import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;

@@ -4,21 +4,21 @@
  */
 package dev.nightjar.ctl.command.cluster;
 
-import dev.nightjar.api.v1.DescribeStandbyRequest;
-import dev.nightjar.api.v1.DescribeStandbyResponse;
-import dev.nightjar.api.v1.PromoteStandbyRequest;
-import dev.nightjar.api.v1.PromoteStandbyResponse;
-import dev.nightjar.api.v1.StandbyStatus;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.RpcErrors;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CommandGroup;
 import dev.nightjar.ctl.command.Confirmation;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.ctl.connection.RpcErrors;
 import dev.nightjar.ctl.print.OutputFormat;
 import dev.nightjar.ctl.print.Printer;
 import dev.nightjar.ctl.print.StandbyText;
+import dev.nightjar.proto.v1.DescribeStandbyRequest;
+import dev.nightjar.proto.v1.DescribeStandbyResponse;
+import dev.nightjar.proto.v1.PromoteStandbyRequest;
+import dev.nightjar.proto.v1.PromoteStandbyResponse;
+import dev.nightjar.proto.v1.StandbyStatus;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.util.List;

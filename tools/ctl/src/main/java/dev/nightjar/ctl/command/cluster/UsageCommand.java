@@ -4,17 +4,17 @@
  */
 package dev.nightjar.ctl.command.cluster;
 
-import dev.nightjar.api.etcdserverpb.StatusRequest;
-import dev.nightjar.api.v1.DescribeUsageRequest;
 import dev.nightjar.cli.text.RawText;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.RpcErrors;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CtlCommand;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.ctl.connection.RpcErrors;
 import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.proto.etcdserverpb.StatusRequest;
+import dev.nightjar.proto.v1.DescribeUsageRequest;
 import io.grpc.StatusRuntimeException;
 import java.util.List;
 import picocli.CommandLine.Command;

@@ -4,19 +4,19 @@
  */
 package dev.nightjar.ctl.command.history;
 
-import dev.nightjar.api.etcdserverpb.Member;
-import dev.nightjar.api.etcdserverpb.MemberListRequest;
 import dev.nightjar.cli.Moment;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.ConnectionOptions;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.Endpoint;
-import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.KeyRange;
-import dev.nightjar.ctl.client.RpcErrors;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Moments;
 import dev.nightjar.ctl.command.PasswordReader;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.ConnectionOptions;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.Endpoint;
+import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.ctl.connection.KeyRange;
+import dev.nightjar.ctl.connection.RpcErrors;
+import dev.nightjar.proto.etcdserverpb.Member;
+import dev.nightjar.proto.etcdserverpb.MemberListRequest;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.nio.file.Path;

@@ -5,19 +5,19 @@
 package dev.nightjar.ctl.command.history;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.WatchResponse;
-import dev.nightjar.api.mvccpb.Event;
-import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.cli.Moment;
 import dev.nightjar.cli.text.Quoted;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.KeyRange;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CtlCommand;
 import dev.nightjar.ctl.command.Moments;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.KeyRange;
 import dev.nightjar.ctl.print.OutputFormat;
 import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.proto.etcdserverpb.WatchResponse;
+import dev.nightjar.proto.mvccpb.Event;
+import dev.nightjar.proto.mvccpb.KeyValue;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.function.Consumer;

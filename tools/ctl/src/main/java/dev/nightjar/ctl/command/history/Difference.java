@@ -5,8 +5,8 @@
 package dev.nightjar.ctl.command.history;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.cli.text.Quoted;
+import dev.nightjar.proto.mvccpb.KeyValue;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 

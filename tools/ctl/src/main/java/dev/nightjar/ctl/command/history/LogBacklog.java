@@ -8,8 +8,8 @@ import static java.nio.file.StandardOpenOption.DELETE_ON_CLOSE;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
-import dev.nightjar.api.v1.LogEntry;
-import dev.nightjar.api.v1.LogResponse;
+import dev.nightjar.proto.v1.LogEntry;
+import dev.nightjar.proto.v1.LogResponse;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -4,24 +4,24 @@
  */
 package dev.nightjar.ctl.command.history;
 
-import dev.nightjar.api.v1.LogEntry;
-import dev.nightjar.api.v1.SubscribeRequest;
 import dev.nightjar.cli.Moment;
-import dev.nightjar.cli.log.LogFilter;
-import dev.nightjar.cli.log.LogOptions;
-import dev.nightjar.cli.log.LogPrinter;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.ConnectionOptions;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.JavaClient;
-import dev.nightjar.ctl.client.KeyRange;
+import dev.nightjar.cli.history.LogFilter;
+import dev.nightjar.cli.history.LogOptions;
+import dev.nightjar.cli.history.LogPrinter;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.ConnectionOptions;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.ctl.connection.JavaClient;
+import dev.nightjar.ctl.connection.KeyRange;
 import dev.nightjar.ctl.print.Output;
 import dev.nightjar.ctl.print.OutputFormat;
+import dev.nightjar.proto.v1.LogEntry;
+import dev.nightjar.proto.v1.SubscribeRequest;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.List;
@@ -54,7 +54,7 @@ public final class LogCommand extends CtlCommand {
     protected void run(CommandContext context) {
         List<String> prefix = Arguments.require(arguments, 0, 1, "log command takes at most one argument as prefix");
         KeyRange keys = KeyRange.prefix(prefix.isEmpty() ? "" : prefix.getFirst());
-        var range = dev.nightjar.api.v1.KeyRange.newBuilder()
+        var range = dev.nightjar.proto.v1.KeyRange.newBuilder()
                 .setKey(keys.key())
                 .setRangeEnd(keys.end())
                 .build();

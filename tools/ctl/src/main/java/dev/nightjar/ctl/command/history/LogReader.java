@@ -5,22 +5,22 @@
 package dev.nightjar.ctl.command.history;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.RangeRequest;
-import dev.nightjar.api.v1.Event;
-import dev.nightjar.api.v1.FindRevisionResponse;
-import dev.nightjar.api.v1.LogEntry;
-import dev.nightjar.api.v1.LogRequest;
-import dev.nightjar.api.v1.LogResponse;
 import dev.nightjar.cli.Moment;
-import dev.nightjar.cli.log.KeyChange;
-import dev.nightjar.cli.log.LogFilter;
-import dev.nightjar.cli.log.ValueDiff;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.cli.history.KeyChange;
+import dev.nightjar.cli.history.LogFilter;
+import dev.nightjar.cli.history.ValueDiff;
+import dev.nightjar.clientcore.Errors;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.Moments;
-import dev.nightjar.rpc.Errors;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.proto.etcdserverpb.RangeRequest;
+import dev.nightjar.proto.v1.Event;
+import dev.nightjar.proto.v1.FindRevisionResponse;
+import dev.nightjar.proto.v1.LogEntry;
+import dev.nightjar.proto.v1.LogRequest;
+import dev.nightjar.proto.v1.LogResponse;
 import io.grpc.StatusRuntimeException;
 import java.util.ArrayList;
 import java.util.List;
@@ -41,7 +41,7 @@ final class LogReader {
     /** The current revision at the first page, and whether the user may see authors. */
     record Start(long revision, boolean authors) {}
 
-    LogReader(Connection connection, dev.nightjar.api.v1.KeyRange range, LogFilter filter, Console console) {
+    LogReader(Connection connection, dev.nightjar.proto.v1.KeyRange range, LogFilter filter, Console console) {
         this.connection = connection;
         this.filter = filter;
         this.console = console;

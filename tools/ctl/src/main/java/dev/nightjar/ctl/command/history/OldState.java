@@ -4,7 +4,7 @@
  */
 package dev.nightjar.ctl.command.history;
 
-import dev.nightjar.ctl.client.Connection;
+import dev.nightjar.ctl.connection.Connection;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -5,16 +5,16 @@
 package dev.nightjar.ctl.command.history;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.RangeRequest;
-import dev.nightjar.api.etcdserverpb.RangeResponse;
-import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.cli.Moment;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.KeyRange;
-import dev.nightjar.ctl.client.RangeScanner;
-import dev.nightjar.rpc.Errors;
+import dev.nightjar.clientcore.Errors;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.ctl.connection.KeyRange;
+import dev.nightjar.ctl.connection.RangeScanner;
+import dev.nightjar.proto.etcdserverpb.RangeRequest;
+import dev.nightjar.proto.etcdserverpb.RangeResponse;
+import dev.nightjar.proto.mvccpb.KeyValue;
 import io.grpc.StatusRuntimeException;
 import java.util.ArrayDeque;
 import java.util.List;

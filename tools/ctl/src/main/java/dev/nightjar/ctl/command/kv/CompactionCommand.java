@@ -4,14 +4,14 @@
  */
 package dev.nightjar.ctl.command.kv;
 
-import dev.nightjar.api.etcdserverpb.CompactionRequest;
 import dev.nightjar.cli.Moment;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CtlCommand;
 import dev.nightjar.ctl.command.Moments;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.proto.etcdserverpb.CompactionRequest;
 import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;

@@ -4,13 +4,13 @@
  */
 package dev.nightjar.ctl.command.kv;
 
-import dev.nightjar.api.etcdserverpb.Compare;
-import dev.nightjar.api.etcdserverpb.Compare.CompareResult;
-import dev.nightjar.api.etcdserverpb.Compare.CompareTarget;
 import dev.nightjar.cli.text.RawText;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
 import dev.nightjar.ctl.command.Tokenizer;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.proto.etcdserverpb.Compare;
+import dev.nightjar.proto.etcdserverpb.Compare.CompareResult;
+import dev.nightjar.proto.etcdserverpb.Compare.CompareTarget;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 

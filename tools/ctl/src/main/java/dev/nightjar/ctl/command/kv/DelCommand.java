@@ -4,15 +4,15 @@
  */
 package dev.nightjar.ctl.command.kv;
 
-import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.cli.text.Quoted;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.KeyRange;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.KeyRange;
 import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.proto.etcdserverpb.DeleteRangeRequest;
 import java.time.Duration;
 import java.util.List;
 import picocli.CommandLine.Command;

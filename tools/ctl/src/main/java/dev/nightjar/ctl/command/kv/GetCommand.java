@@ -4,22 +4,22 @@
  */
 package dev.nightjar.ctl.command.kv;
 
-import dev.nightjar.api.etcdserverpb.RangeRequest;
-import dev.nightjar.api.etcdserverpb.RangeRequest.SortOrder;
-import dev.nightjar.api.etcdserverpb.RangeRequest.SortTarget;
-import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.cli.Moment;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.KeyRange;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CtlCommand;
 import dev.nightjar.ctl.command.Moments;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.ctl.connection.KeyRange;
 import dev.nightjar.ctl.print.OutputFormat;
 import dev.nightjar.ctl.print.Printer;
 import dev.nightjar.ctl.print.SimplePrinter;
+import dev.nightjar.proto.etcdserverpb.RangeRequest;
+import dev.nightjar.proto.etcdserverpb.RangeRequest.SortOrder;
+import dev.nightjar.proto.etcdserverpb.RangeRequest.SortTarget;
+import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import java.util.List;
 import java.util.Locale;
 import picocli.CommandLine.Command;

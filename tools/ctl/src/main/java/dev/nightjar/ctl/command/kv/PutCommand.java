@@ -5,15 +5,15 @@
 package dev.nightjar.ctl.command.kv;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.PutRequest;
 import dev.nightjar.cli.text.RawText;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CtlCommand;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
 import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.proto.etcdserverpb.PutRequest;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;

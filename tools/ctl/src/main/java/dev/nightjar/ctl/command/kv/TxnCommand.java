@@ -4,18 +4,18 @@
  */
 package dev.nightjar.ctl.command.kv;
 
-import dev.nightjar.api.etcdserverpb.RequestOp;
-import dev.nightjar.api.etcdserverpb.TxnRequest;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CommandLines;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
 import dev.nightjar.ctl.command.LineReader;
 import dev.nightjar.ctl.command.Tokenizer;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
 import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.proto.etcdserverpb.RequestOp;
+import dev.nightjar.proto.etcdserverpb.TxnRequest;
 import java.io.InputStream;
 import java.util.List;
 import java.util.function.Consumer;

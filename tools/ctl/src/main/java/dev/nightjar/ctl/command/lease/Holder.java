@@ -5,14 +5,14 @@
 package dev.nightjar.ctl.command.lease;
 
 import dev.nightjar.Bytes;
-import dev.nightjar.api.etcdserverpb.RangeRequest;
-import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.cli.text.RawText;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.JavaClient;
 import dev.nightjar.ctl.command.Console;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.ctl.connection.JavaClient;
 import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.proto.etcdserverpb.RangeRequest;
+import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import dev.nightjar.recipes.Ownership;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;

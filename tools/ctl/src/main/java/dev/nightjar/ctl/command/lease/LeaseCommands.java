@@ -4,19 +4,19 @@
  */
 package dev.nightjar.ctl.command.lease;
 
-import dev.nightjar.api.etcdserverpb.LeaseGrantRequest;
-import dev.nightjar.api.etcdserverpb.LeaseKeepAliveResponse;
-import dev.nightjar.api.etcdserverpb.LeaseLeasesRequest;
-import dev.nightjar.api.etcdserverpb.LeaseRevokeRequest;
-import dev.nightjar.api.etcdserverpb.LeaseTimeToLiveRequest;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.LeaseRenewer;
-import dev.nightjar.ctl.client.RpcErrors;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandGroup;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.ctl.connection.LeaseRenewer;
+import dev.nightjar.ctl.connection.RpcErrors;
 import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.proto.etcdserverpb.LeaseGrantRequest;
+import dev.nightjar.proto.etcdserverpb.LeaseKeepAliveResponse;
+import dev.nightjar.proto.etcdserverpb.LeaseLeasesRequest;
+import dev.nightjar.proto.etcdserverpb.LeaseRevokeRequest;
+import dev.nightjar.proto.etcdserverpb.LeaseTimeToLiveRequest;
 import io.grpc.StatusRuntimeException;
 import java.util.List;
 import java.util.Optional;

@@ -5,16 +5,16 @@
 package dev.nightjar.ctl.command.lease;
 
 import dev.nightjar.Bytes;
-import dev.nightjar.api.etcdserverpb.RangeResponse;
 import dev.nightjar.cli.text.RawText;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.JavaClient;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
 import dev.nightjar.ctl.command.Subprocess;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.ctl.connection.JavaClient;
 import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import dev.nightjar.recipes.Lock;
 import dev.nightjar.recipes.Session;
 import java.io.IOException;

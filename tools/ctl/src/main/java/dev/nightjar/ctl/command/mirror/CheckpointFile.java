@@ -5,11 +5,11 @@
 package dev.nightjar.ctl.command.mirror;
 
 import com.google.gson.JsonParseException;
-import dev.nightjar.common.fs.FileSystem;
-import dev.nightjar.common.fs.LockFile;
-import dev.nightjar.common.fs.OwnerOnlyFiles;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.fs.FileSystem;
+import dev.nightjar.fs.LockFile;
+import dev.nightjar.fs.OwnerOnlyFiles;
 import java.io.IOException;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.ctl.command.mirror;
 
-import dev.nightjar.ctl.client.RpcErrors;
-import dev.nightjar.rpc.Errors;
+import dev.nightjar.clientcore.Errors;
+import dev.nightjar.ctl.connection.RpcErrors;
 import io.grpc.Status;
 import java.io.Serial;
 

@@ -5,17 +5,17 @@
 package dev.nightjar.ctl.command.mirror;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.Compare;
-import dev.nightjar.api.etcdserverpb.DeleteRangeRequest;
-import dev.nightjar.api.etcdserverpb.PutRequest;
-import dev.nightjar.api.etcdserverpb.PutResponse;
-import dev.nightjar.api.etcdserverpb.RequestOp;
-import dev.nightjar.api.etcdserverpb.ResponseHeader;
-import dev.nightjar.api.etcdserverpb.TxnRequest;
-import dev.nightjar.api.etcdserverpb.TxnResponse;
-import dev.nightjar.api.mvccpb.Event;
-import dev.nightjar.api.mvccpb.KeyValue;
 import dev.nightjar.cli.text.Quoted;
+import dev.nightjar.proto.etcdserverpb.Compare;
+import dev.nightjar.proto.etcdserverpb.DeleteRangeRequest;
+import dev.nightjar.proto.etcdserverpb.PutRequest;
+import dev.nightjar.proto.etcdserverpb.PutResponse;
+import dev.nightjar.proto.etcdserverpb.RequestOp;
+import dev.nightjar.proto.etcdserverpb.ResponseHeader;
+import dev.nightjar.proto.etcdserverpb.TxnRequest;
+import dev.nightjar.proto.etcdserverpb.TxnResponse;
+import dev.nightjar.proto.mvccpb.Event;
+import dev.nightjar.proto.mvccpb.KeyValue;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;

@@ -5,15 +5,15 @@
 package dev.nightjar.ctl.command.mirror;
 
 import dev.nightjar.cli.text.RawText;
-import dev.nightjar.ctl.client.ConnectionOptions;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.Endpoint;
-import dev.nightjar.ctl.client.ExitCode;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
 import dev.nightjar.ctl.command.PasswordReader;
+import dev.nightjar.ctl.connection.ConnectionOptions;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.Endpoint;
+import dev.nightjar.ctl.connection.ExitCode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

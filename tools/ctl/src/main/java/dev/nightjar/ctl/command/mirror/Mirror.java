@@ -5,13 +5,13 @@
 package dev.nightjar.ctl.command.mirror;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.api.etcdserverpb.WatchResponse;
-import dev.nightjar.api.mvccpb.Event;
-import dev.nightjar.api.mvccpb.KeyValue;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.RangeScanner;
-import dev.nightjar.rpc.Errors;
+import dev.nightjar.clientcore.Errors;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.ctl.connection.RangeScanner;
+import dev.nightjar.proto.etcdserverpb.WatchResponse;
+import dev.nightjar.proto.mvccpb.Event;
+import dev.nightjar.proto.mvccpb.KeyValue;
 import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;

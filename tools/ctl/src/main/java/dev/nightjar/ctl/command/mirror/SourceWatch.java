@@ -4,14 +4,14 @@
  */
 package dev.nightjar.ctl.command.mirror;
 
-import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
-import dev.nightjar.api.etcdserverpb.WatchGrpc;
-import dev.nightjar.api.etcdserverpb.WatchRequest;
-import dev.nightjar.api.etcdserverpb.WatchResponse;
-import dev.nightjar.rpc.Call;
-import dev.nightjar.rpc.Errors;
-import dev.nightjar.rpc.Request;
-import dev.nightjar.rpc.Rpc;
+import dev.nightjar.clientcore.Call;
+import dev.nightjar.clientcore.Errors;
+import dev.nightjar.clientcore.Request;
+import dev.nightjar.clientcore.Rpc;
+import dev.nightjar.proto.etcdserverpb.WatchCreateRequest;
+import dev.nightjar.proto.etcdserverpb.WatchGrpc;
+import dev.nightjar.proto.etcdserverpb.WatchRequest;
+import dev.nightjar.proto.etcdserverpb.WatchResponse;
 import io.grpc.Status;
 import java.time.Duration;
 import java.util.Optional;

@@ -4,18 +4,18 @@
  */
 package dev.nightjar.ctl.command.watch;
 
-import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.cli.Moment;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.KeyRange;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
 import dev.nightjar.ctl.command.LineReader;
 import dev.nightjar.ctl.command.Moments;
 import dev.nightjar.ctl.command.watch.WatchRunner.WatchTarget;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.KeyRange;
 import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.proto.etcdserverpb.WatchCreateRequest;
 import java.util.List;
 import java.util.Map;
 import picocli.CommandLine.Command;

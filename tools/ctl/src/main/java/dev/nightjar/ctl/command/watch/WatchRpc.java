@@ -4,11 +4,11 @@
  */
 package dev.nightjar.ctl.command.watch;
 
-import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
-import dev.nightjar.api.etcdserverpb.WatchGrpc;
-import dev.nightjar.api.etcdserverpb.WatchProgressRequest;
-import dev.nightjar.api.etcdserverpb.WatchRequest;
-import dev.nightjar.api.etcdserverpb.WatchResponse;
+import dev.nightjar.proto.etcdserverpb.WatchCreateRequest;
+import dev.nightjar.proto.etcdserverpb.WatchGrpc;
+import dev.nightjar.proto.etcdserverpb.WatchProgressRequest;
+import dev.nightjar.proto.etcdserverpb.WatchRequest;
+import dev.nightjar.proto.etcdserverpb.WatchResponse;
 import io.grpc.Status;
 import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.ClientResponseObserver;

@@ -4,21 +4,21 @@
  */
 package dev.nightjar.ctl.command.watch;
 
-import dev.nightjar.api.etcdserverpb.WatchCreateRequest;
-import dev.nightjar.api.etcdserverpb.WatchResponse;
-import dev.nightjar.api.mvccpb.Event;
 import dev.nightjar.cli.text.Quoted;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.RpcErrors;
 import dev.nightjar.ctl.command.CommandLines;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.LineReader;
 import dev.nightjar.ctl.command.Subprocess;
 import dev.nightjar.ctl.command.Tokenizer;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.ctl.connection.RpcErrors;
 import dev.nightjar.ctl.print.Formats;
 import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.proto.etcdserverpb.WatchCreateRequest;
+import dev.nightjar.proto.etcdserverpb.WatchResponse;
+import dev.nightjar.proto.mvccpb.Event;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;

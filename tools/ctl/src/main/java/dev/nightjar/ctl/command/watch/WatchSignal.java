@@ -4,8 +4,8 @@
  */
 package dev.nightjar.ctl.command.watch;
 
-import dev.nightjar.api.etcdserverpb.WatchResponse;
-import dev.nightjar.ctl.client.CtlException;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.proto.etcdserverpb.WatchResponse;
 import io.grpc.Status;
 
 /**

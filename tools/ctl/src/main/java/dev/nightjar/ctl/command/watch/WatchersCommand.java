@@ -4,17 +4,17 @@
  */
 package dev.nightjar.ctl.command.watch;
 
-import dev.nightjar.api.v1.ListWatchersRequest;
-import dev.nightjar.api.v1.ListWatchersResponse;
-import dev.nightjar.ctl.client.Connection;
-import dev.nightjar.ctl.client.ConnectionOptions;
-import dev.nightjar.ctl.client.CtlException;
-import dev.nightjar.ctl.client.Endpoint;
-import dev.nightjar.ctl.client.ExitCode;
-import dev.nightjar.ctl.client.RpcErrors;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CtlCommand;
+import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.ConnectionOptions;
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.Endpoint;
+import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.ctl.connection.RpcErrors;
 import dev.nightjar.ctl.print.Printer;
+import dev.nightjar.proto.v1.ListWatchersRequest;
+import dev.nightjar.proto.v1.ListWatchersResponse;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import picocli.CommandLine.Command;

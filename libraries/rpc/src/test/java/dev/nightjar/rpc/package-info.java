@@ -1,9 +1,0 @@
-/*
- * Copyright The Nightjar Authors.
- * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
- */
-/** Tests of requests, and the simulated scheduler. */
-@NullMarked
-package dev.nightjar.rpc;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,51 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.backup.objectstore;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.List;
+import java.util.function.ObjLongConsumer;
+
+/**
+ * A directory or a prefix in a bucket. Names are relative to it, and separated by slashes. Thread-safe; every method
+ * may block. The messages of its exceptions are fit for users, and never contain credentials.
+ */
+public interface ObjectStore extends AutoCloseable {
+    /** Stores a file durably. It becomes visible as a whole or not at all. Repeating the call is harmless. */
+    void put(String name, byte[] content) throws IOException;
+
+    /**
+     * Opens a file. The caller closes the stream, and need not read it to its end.
+     *
+     * @throws java.nio.file.NoSuchFileException if there is no such file
+     */
+    InputStream open(String name) throws IOException;
+
+    /**
+     * Visits the name and size of every file, in any order.
+     *
+     * @throws java.nio.file.NoSuchFileException if the directory or the bucket does not exist
+     */
+    void list(ObjLongConsumer<String> visitor) throws IOException;
+
+    /**
+     * Returns the files and directories that are directly in a directory, in any order; none if it does not exist.
+     *
+     * @param directory empty, or ends with a slash
+     * @param startAfter only names that sort after this one are returned
+     * @return names without any slash
+     */
+    List<String> children(String directory, String startAfter) throws IOException;
+
+    /** Deletes a file, if it exists. */
+    void delete(String name) throws IOException;
+
+    /** Signals that a shutdown leaves no time to wait for the timeout of a request, also of one in progress. */
+    default void hurry() {}
+
+    @Override
+    void close();
+}

@@ -1,0 +1,94 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.backup.objectstore;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.net.URI;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import software.amazon.awssdk.profiles.ProfileFile;
+
+class ArchiveUrlTest {
+    @ParameterizedTest
+    @CsvSource({
+        "file:///var/backup, file:///var/backup",
+        "FILE:/var//backup/, file:///var/backup",
+        "file:///a%20b/%41%2541, file:///a%20b/A%2541",
+        "file:///, file:///",
+        "s3://bucket/, s3://bucket",
+        "s3://bucket//a/b%20c%40/, s3://bucket/a/b%20c%40",
+        "s3://bucket?path-style=true, s3://bucket?path-style=true",
+        "s3://bucket?path-style=true&endpoint=HTTPS://Host:443/, s3://bucket?endpoint=https://host",
+        "s3://bucket?endpoint=http%3A%2F%2F[::1]%3A9000/s3, s3://bucket?endpoint=http://[::1]:9000/s3",
+        "s3://bucket?path-style=false&region=r&endpoint=http://h, s3://bucket?endpoint=http://h&region=r&path-style=false"
+    })
+    void url_has_a_canonical_form(String url, String canonical) {
+        assertThat(ArchiveUrl.parse(url)).hasToString(canonical);
+        assertThat(ArchiveUrl.parse(canonical)).hasToString(canonical);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "'', must have the form",
+        "/hunter2, must have the form",
+        "hunter2://bucket, must have the form",
+        "file:hunter2, must have the form",
+        "file://hunter2/backup, three slashes",
+        "file:///backup?hunter2, no parameters",
+        "file:///hunter2/../a, segments",
+        "file:///hunter2%00, control characters",
+        "file:///hunter2 a, malformed",
+        "s3://, malformed",
+        "s3:///hunter2, bucket name",
+        "s3://hunter2:9000/bucket, bucket name",
+        "s3://id:hunter2@bucket, credentials",
+        "s3://key/hunter2@bucket, credentials",
+        "s3://bucket#hunter2, fragment",
+        "s3://bucket?hunter2=hunter2, only parameters",
+        "s3://bucket?region, only parameters",
+        "s3://bucket?region=a&region=hunter2, repeats",
+        "s3://bucket?region=hunter2/, region",
+        "s3://bucket?path-style=hunter2, true or false",
+        "s3://bucket?endpoint=hunter2:9000, http[s]://",
+        "s3://bucket?endpoint=http://host?token=hunter2, http[s]://",
+        "s3://bucket?endpoint=http://hunter2%zz, malformed",
+        "s3://bucket?endpoint=http://id:hunter2@host, credentials",
+        "s3://bucket?endpoint=http://id:hunter2%40host, credentials"
+    })
+    void invalid_url_is_rejected_without_being_quoted(String url, String reason) {
+        assertThatThrownBy(() -> ArchiveUrl.parse(url))
+                .isExactlyInstanceOf(IllegalArgumentException.class)
+                .hasMessageContaining(reason)
+                .hasMessageNotContaining("hunter2")
+                .hasNoCause();
+    }
+
+    @Test
+    void endpoint_comes_from_the_url_or_else_from_the_most_specific_variable() throws IOException {
+        Map<String, String> both = Map.of("AWS_ENDPOINT_URL", "http://all", "AWS_ENDPOINT_URL_S3", "http://s3");
+        S3Location plain = S3Location.parse("s3://bucket");
+
+        assertThat(endpoint(S3Location.parse("s3://bucket?endpoint=http://url"), both))
+                .hasHost("url");
+        assertThat(endpoint(plain, both)).hasHost("s3");
+        assertThat(endpoint(plain, Map.of("AWS_ENDPOINT_URL", "http://all"))).hasHost("all");
+        assertThat(endpoint(plain, Map.of())).isNull();
+        assertThat(endpoint(
+                        plain, Map.of("AWS_ENDPOINT_URL", "http://all", "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "true")))
+                .isNull();
+        assertThatThrownBy(() -> endpoint(plain, Map.of("AWS_ENDPOINT_URL", "http://id:hunter2@all")))
+                .hasMessageStartingWith("AWS_ENDPOINT_URL must not contain credentials");
+    }
+
+    private static @Nullable URI endpoint(S3Location location, Map<String, String> environment) throws IOException {
+        return new AwsSettings(environment, ProfileFile.aggregator().build()).endpoint(location);
+    }
+}

@@ -1,0 +1,104 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.config;
+
+import dev.nightjar.backup.BackupConfig;
+import dev.nightjar.backup.objectstore.ArchiveUrl;
+import dev.nightjar.base.GoDuration;
+import java.net.URI;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/** Validates the backup flags of a member that has {@code --backup-url}. */
+final class BackupConfigReader {
+    private static final Duration MIN_INTERVAL = Duration.ofMillis(100);
+
+    private final FlagValues flags;
+
+    BackupConfigReader(FlagValues flags) {
+        this.flags = flags;
+    }
+
+    BackupConfig read(ServerConfig.Member member, ServerConfig.Cluster cluster) throws ConfigException {
+        ArchiveUrl url = url(member);
+        Duration interval = flags.get(Flags.BACKUP_INTERVAL);
+        if (interval.compareTo(MIN_INTERVAL) < 0) {
+            throw new ConfigException("--backup-interval must be at least " + GoDuration.format(MIN_INTERVAL)
+                    + " (set to " + GoDuration.format(interval) + ")");
+        }
+        String keyFile = flags.get(Flags.BACKUP_KEY_FILE);
+        return new BackupConfig(
+                url,
+                keyFile.isEmpty() ? null : Path.of(keyFile),
+                flags.get(Flags.BACKUP_OLD_KEY_FILES),
+                interval,
+                positive(Flags.BACKUP_BASE_INTERVAL, flags.get(Flags.BACKUP_BASE_INTERVAL)),
+                positive(Flags.BACKUP_RETENTION, retention()),
+                positive(Flags.BACKUP_SHUTDOWN_TIMEOUT, flags.get(Flags.BACKUP_SHUTDOWN_TIMEOUT)),
+                restore(cluster));
+    }
+
+    private ArchiveUrl url(ServerConfig.Member member) throws ConfigException {
+        try {
+            ArchiveUrl url = ArchiveUrl.parse(flags.get(Flags.BACKUP_URL));
+            if (url.toString().startsWith("file:")) {
+                Path archive = Path.of(URI.create(url.toString()));
+                requireOutside(archive, member.dataDir().resolve("member"));
+                requireOutside(archive, member.walDir());
+            }
+            return url;
+        } catch (IllegalArgumentException e) {
+            // The cause is dropped because it can quote credentials.
+            throw new ConfigException("invalid --backup-url: " + CommandLine.redactUrl(String.valueOf(e.getMessage())));
+        }
+    }
+
+    private static void requireOutside(Path archive, @Nullable Path directory) throws ConfigException {
+        if (directory != null
+                && archive.normalize().startsWith(directory.toAbsolutePath().normalize())) {
+            throw new ConfigException("--backup-url must be outside " + directory + ", which holds the member's data");
+        }
+    }
+
+    private Duration retention() throws ConfigException {
+        String text = flags.get(Flags.BACKUP_RETENTION);
+        try {
+            return GoDuration.parseWithDays(text);
+        } catch (IllegalArgumentException e) {
+            throw new ConfigException(
+                    "--backup-retention must be a duration such as 7d or 36h (set to \"" + text + "\")", e);
+        }
+    }
+
+    private static Duration positive(Flag<?> flag, Duration value) throws ConfigException {
+        if (!value.isPositive()) {
+            throw new ConfigException("--" + flag.name() + " must be >0 (set to " + GoDuration.format(value) + ")");
+        }
+        return value;
+    }
+
+    /** A member that restored itself next to others would have a history of its own. */
+    private BackupConfig.Restore restore(ServerConfig.Cluster cluster) throws ConfigException {
+        String mode = flags.get(Flags.BACKUP_RESTORE);
+        if (mode.equals("never")) {
+            return BackupConfig.Restore.NEVER;
+        }
+        String conflict;
+        if (cluster.readReplica()) {
+            conflict = "--read-replica";
+        } else if (cluster.state() == ServerConfig.ClusterState.EXISTING) {
+            conflict = "--initial-cluster-state=existing";
+        } else if (cluster.discovery().isConfigured()) {
+            conflict = "discovery";
+        } else if (cluster.initial().members().size() > 1 && !cluster.isAuto()) {
+            conflict = "several members in --initial-cluster";
+        } else {
+            return mode.equals("always") ? BackupConfig.Restore.ALWAYS : BackupConfig.Restore.IF_EXISTS;
+        }
+        throw new ConfigException("--backup-restore is for a sole member and cannot be combined with " + conflict
+                + "; restore a cluster with 'nightjar backup restore' or --initial-cluster-state=auto");
+    }
+}

@@ -1,0 +1,112 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.config;
+
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+
+/**
+ * Reads flag values from environment variables.
+ *
+ * <p>A variable is named {@code ETCD_} or {@code NIGHTJAR_} followed by the flag name in upper case with underscores;
+ * {@code NIGHTJAR_} takes precedence. Setting a flag both on the command line and in the environment is an error.
+ * Unknown variables with these prefixes cause a warning.
+ */
+final class EnvironmentVariables {
+    private static final List<String> PREFIXES = List.of("ETCD_", "NIGHTJAR_");
+
+    /** Used by the start scripts and the image, so they are not reported as unrecognized. */
+    private static final Set<String> SCRIPT_VARIABLES =
+            Set.of("NIGHTJAR_JAVA_OPTS", "NIGHTJAR_JDK_MIRROR", ImageSwap.VARIABLE);
+
+    private static final String CONFLICT_MESSAGE =
+            "conflicting environment variable is shadowed by corresponding command-line"
+                    + " flag (either unset environment variable or disable flag))";
+
+    private EnvironmentVariables() {}
+
+    /**
+     * Adds the values from the environment to {@code values}.
+     *
+     * @param notices receives the messages to log
+     * @return false if a variable conflicts with a command-line flag; the last notice names it
+     */
+    static boolean apply(Map<String, String> environment, FlagValues values, List<StartRequest.Notice> notices)
+            throws ConfigException {
+        Set<Flag<?>> onCommandLine = values.explicitFlags();
+        Map<String, String> remaining = new TreeMap<>(environment);
+        remaining.keySet().removeAll(SCRIPT_VARIABLES);
+        remaining.keySet().removeIf(name -> PREFIXES.stream().noneMatch(name::startsWith));
+        for (String prefix : PREFIXES) {
+            for (Flag<?> flag : Flags.ALL) {
+                String variable = flag.variable(prefix);
+                String value = remaining.getOrDefault(variable, "");
+                if (value.isEmpty()) {
+                    continue;
+                }
+                if (!isSettable(flag)) {
+                    notices.add(new StartRequest.Notice(
+                            LogLevel.WARN,
+                            "cannot set special environment variable",
+                            Map.of("key", variable, "value", value)));
+                } else if (onCommandLine.contains(flag)) {
+                    notices.add(new StartRequest.Notice(
+                            LogLevel.FATAL, CONFLICT_MESSAGE, Map.of("environment-variable", variable)));
+                    return false;
+                } else {
+                    set(flag, variable, value, values);
+                    notices.add(usedNotice(variable, CommandLine.SECRET_FLAGS.contains(flag.name()) ? "***" : value));
+                }
+                remaining.remove(variable);
+            }
+        }
+        remaining.forEach((variable, value) -> notices.add(unrecognizedNotice(variable, value)));
+        return true;
+    }
+
+    /** Returns the flag's value in the environment, or an empty string if it is unset. */
+    static String valueOf(Flag<?> flag, Map<String, String> environment) {
+        String value = "";
+        for (String prefix : PREFIXES) {
+            String candidate = environment.getOrDefault(flag.variable(prefix), "");
+            value = candidate.isEmpty() ? value : candidate;
+        }
+        return value;
+    }
+
+    static boolean isSettable(Flag<?> flag) {
+        return !flag.equals(Flags.VERSION);
+    }
+
+    private static void set(Flag<?> flag, String variable, String value, FlagValues values) throws ConfigException {
+        try {
+            values.set(flag, value);
+        } catch (ConfigException e) {
+            throw new ConfigException("invalid value \"" + value + "\" for " + variable + ": " + e.getMessage());
+        }
+    }
+
+    private static StartRequest.Notice unrecognizedNotice(String variable, String value) {
+        Map<String, String> fields = new LinkedHashMap<>();
+        fields.put(
+                "environment-variable",
+                variable + "=" + (variable.endsWith("PASSWORD") ? "***" : CommandLine.redactUrl(value)));
+        String advice = RemovedFlags.adviceForVariable(variable);
+        if (advice != null) {
+            fields.put("remedy", advice);
+        }
+        return new StartRequest.Notice(LogLevel.WARN, "unrecognized environment variable", fields);
+    }
+
+    private static StartRequest.Notice usedNotice(String variable, String value) {
+        Map<String, String> fields = new LinkedHashMap<>();
+        fields.put("variable-name", variable);
+        fields.put("variable-value", value);
+        return new StartRequest.Notice(LogLevel.INFO, "recognized and used environment variable", fields);
+    }
+}

@@ -1,0 +1,21 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.config;
+
+/** Version constants. */
+public final class Version {
+    public static final String NIGHTJAR = "0.4.0";
+
+    /** The etcd release that Nightjar is compatible with, reported to clients as the server version. */
+    public static final String ETCD = "3.7.3";
+
+    /**
+     * The version of the peer protocol. Members with different values refuse each other. Raise it for any change of
+     * messages, log entries or Raft snapshots that the previous release cannot read or would apply differently.
+     */
+    public static final int PEER_PROTOCOL = 2;
+
+    private Version() {}
+}

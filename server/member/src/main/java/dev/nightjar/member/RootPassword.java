@@ -1,0 +1,172 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.member;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
+import dev.nightjar.config.ServerConfig;
+import dev.nightjar.fs.FileErrors;
+import dev.nightjar.node.NodeThreads;
+import dev.nightjar.node.WritePath;
+import dev.nightjar.proto.etcdserverpb.AuthEnableRequest;
+import dev.nightjar.proto.etcdserverpb.AuthRoleAddRequest;
+import dev.nightjar.proto.etcdserverpb.AuthUserAddRequest;
+import dev.nightjar.proto.etcdserverpb.AuthUserChangePasswordRequest;
+import dev.nightjar.proto.etcdserverpb.AuthUserDeleteRequest;
+import dev.nightjar.proto.etcdserverpb.AuthUserGrantRoleRequest;
+import dev.nightjar.proto.etcdserverpb.AuthenticateRequest;
+import dev.nightjar.services.auth.PasswordHasher;
+import dev.nightjar.state.ApiError;
+import dev.nightjar.state.apply.AuthChange;
+import dev.nightjar.state.apply.CommandType;
+import dev.nightjar.state.apply.Result;
+import dev.nightjar.state.auth.AuthView;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Applies {@code --root-password-file}. Used on the startup thread.
+ *
+ * <p>It proposes the same commands as an administrator would, and picks each from the applied state, so it continues
+ * the work of a killed or concurrent member. The commands are anonymous: those that are applied after authentication
+ * was enabled are denied, and cannot overwrite a password.
+ */
+final class RootPassword {
+    private static final Logger LOG = LoggerFactory.getLogger(RootPassword.class);
+    private static final String ROOT = "root";
+    private static final long RETRY_MILLIS = 200;
+
+    /** Far more than a valid password with its line ending, in case the path names something endless. */
+    private static final int MAX_READ_BYTES = 4096;
+
+    private final @Nullable String password;
+    private final PasswordHasher hasher;
+
+    /** The parts of a running member; {@code stopped} completes with the cause if it fails. */
+    record Member(
+            Supplier<AuthView> auth, WritePath writes, NodeThreads threads, CompletableFuture<Throwable> stopped) {}
+
+    private record Step(AuthChange change, Message.Builder request) {}
+
+    /** Reads the file, if the flag is set. */
+    RootPassword(ServerConfig.Auth config) throws StartupException {
+        Path file = config.rootPasswordFile();
+        password = file == null ? null : read(file);
+        hasher = new PasswordHasher(config.bcryptCost(), SecureRandom::new);
+    }
+
+    private static String read(Path file) throws StartupException {
+        byte[] bytes;
+        try (InputStream in = Files.newInputStream(file)) {
+            bytes = in.readNBytes(MAX_READ_BYTES);
+        } catch (IOException e) {
+            throw new StartupException("cannot read --root-password-file: " + FileErrors.describe(e), e);
+        }
+        int length = bytes.length;
+        while (length > 0 && (bytes[length - 1] == '\n' || bytes[length - 1] == '\r')) {
+            length--;
+        }
+        ByteString text = ByteString.copyFrom(bytes, 0, length);
+        if (length == 0 || length > PasswordHasher.MAX_PASSWORD_BYTES || !text.isValidUtf8()) {
+            throw new StartupException("--root-password-file " + file + " must contain a password of 1 to "
+                    + PasswordHasher.MAX_PASSWORD_BYTES + " bytes in UTF-8");
+        }
+        return text.toStringUtf8();
+    }
+
+    /** Blocks until authentication is enabled on this member, which must have caught up. Does nothing without the flag. */
+    void enableAuth(Member member) throws StartupException {
+        if (password == null) {
+            return;
+        }
+        if (!member.auth.get().enabled()) {
+            proposeUntilEnabled(member, hasher.hash(password));
+        }
+        var login = AuthenticateRequest.newBuilder()
+                .setName(ROOT)
+                .setPassword(password)
+                .build();
+        hasher.verify(member.threads.passwords, member.auth.get(), login, () -> false, error -> {
+            if (error == ApiError.AUTH_FAILED || error == ApiError.NO_PASSWORD_USER) {
+                LOG.warn("--root-password-file does not match the password of root, which stays unchanged");
+            }
+        });
+    }
+
+    private static void proposeUntilEnabled(Member member, String hash) throws StartupException {
+        boolean passwordSet = false;
+        long delayMillis = 0;
+        AuthView view = member.auth.get();
+        while (!view.enabled()) {
+            Step step = nextStep(view, hash, passwordSet);
+            ApiError error = propose(member, step, delayMillis).errorOrNull();
+            long previousRevision = view.revision();
+            view = member.auth.get();
+            delayMillis = 0;
+            if (error == null) {
+                passwordSet |= step.change == AuthChange.USER_ADD || step.change == AuthChange.USER_CHANGE_PASSWORD;
+            } else if (!view.enabled() && view.revision() == previousRevision) { // no other member got there first
+                LOG.atWarn().addKeyValue("error", error.text()).log("failed to enable authentication; will retry");
+                delayMillis = RETRY_MILLIS;
+            }
+        }
+    }
+
+    private static Step nextStep(AuthView view, String hash, boolean passwordSet) {
+        if (!view.hasRootUser()) {
+            return new Step(
+                    AuthChange.USER_ADD,
+                    AuthUserAddRequest.newBuilder().setName(ROOT).setHashedPassword(hash));
+        }
+        if (view.isNoPasswordUser(ROOT)) { // such a user ignores password changes
+            return new Step(
+                    AuthChange.USER_DELETE, AuthUserDeleteRequest.newBuilder().setName(ROOT));
+        }
+        if (!passwordSet) {
+            return new Step(
+                    AuthChange.USER_CHANGE_PASSWORD,
+                    AuthUserChangePasswordRequest.newBuilder().setName(ROOT).setHashedPassword(hash));
+        }
+        if (!view.roles().contains(ROOT)) {
+            return new Step(AuthChange.ROLE_ADD, AuthRoleAddRequest.newBuilder().setName(ROOT));
+        }
+        if (!view.rolesOf(ROOT).contains(ROOT)) {
+            return new Step(
+                    AuthChange.USER_GRANT_ROLE,
+                    AuthUserGrantRoleRequest.newBuilder().setUser(ROOT).setRole(ROOT));
+        }
+        return new Step(AuthChange.ENABLE, AuthEnableRequest.newBuilder());
+    }
+
+    private static Result propose(Member member, Step step, long delayMillis) throws StartupException {
+        byte[] body = step.change.encode(step.request.build().toByteArray());
+        CompletableFuture<Result> result = new CompletableFuture<>();
+        var _ = member.threads.ticker.schedule(
+                () -> member.writes.submit(CommandType.AUTH, body, result::complete),
+                delayMillis,
+                TimeUnit.MILLISECONDS);
+        try {
+            if (CompletableFuture.anyOf(member.stopped, result).get() instanceof Throwable reason) {
+                throw new StartupException("stopped while enabling authentication: " + reason.getMessage(), reason);
+            }
+            return result.get();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new StartupException("interrupted while enabling authentication", e);
+        } catch (ExecutionException e) {
+            throw new StartupException("cannot enable authentication: " + e.getMessage(), e);
+        }
+    }
+}

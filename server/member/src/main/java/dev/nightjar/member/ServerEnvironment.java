@@ -1,0 +1,47 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.member;
+
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.node.datadir.MemberDisk;
+import dev.nightjar.node.peer.PeerNetwork;
+import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.RawHandler;
+import java.time.InstantSource;
+import java.util.function.BiFunction;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Injection points for event loops, network, disk, client calls and the clock, used by the test kit.
+ *
+ * @param loops creates the event loops, which the server then owns
+ * @param network decorates the peer network of the given member
+ * @param disk the file systems of the Raft log and the store
+ * @param interceptor decorates the handler of each client method, given the method's full name
+ * @param rootToken a secret that authenticates as {@code root}, whatever its password is; null in production
+ * @param clock the wall clock for the times of revisions
+ */
+public record ServerEnvironment(
+        Supplier<EventLoops> loops,
+        BiFunction<MemberId, PeerNetwork, PeerNetwork> network,
+        MemberDisk disk,
+        BiFunction<String, RawHandler, RawHandler> interceptor,
+        @Nullable String rootToken,
+        InstantSource clock) {
+    private static final int MAX_LOOPS = 8;
+
+    /** The production environment. */
+    static final ServerEnvironment DEFAULT = new ServerEnvironment(
+            () -> EventLoops.create(Math.clamp(Runtime.getRuntime().availableProcessors() / 2, 1, MAX_LOOPS)),
+            (self, network) -> network,
+            MemberDisk.REAL);
+
+    /** Creates an environment that does not intercept calls. */
+    public ServerEnvironment(
+            Supplier<EventLoops> loops, BiFunction<MemberId, PeerNetwork, PeerNetwork> network, MemberDisk disk) {
+        this(loops, network, disk, (_, handler) -> handler, null, InstantSource.system());
+    }
+}

@@ -1,0 +1,640 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.member;
+
+import dev.nightjar.backup.Archive;
+import dev.nightjar.backup.BackupConfig;
+import dev.nightjar.backup.Upload;
+import dev.nightjar.backup.Uploader;
+import dev.nightjar.base.Supervisor;
+import dev.nightjar.config.ConfigException;
+import dev.nightjar.config.FeatureGates;
+import dev.nightjar.config.ResourceBudget;
+import dev.nightjar.config.ServerConfig;
+import dev.nightjar.config.ServerUrl;
+import dev.nightjar.config.Version;
+import dev.nightjar.consensus.ConsensusConfig;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.fs.FileErrors;
+import dev.nightjar.member.bootstrap.AutoBootstrap;
+import dev.nightjar.member.bootstrap.AutoPromotion;
+import dev.nightjar.member.bootstrap.Bootstrap;
+import dev.nightjar.member.bootstrap.BootstrapException;
+import dev.nightjar.member.bootstrap.Bootstrapper;
+import dev.nightjar.member.bootstrap.JoinClient;
+import dev.nightjar.member.bootstrap.JoinHandler;
+import dev.nightjar.member.http.AccessController;
+import dev.nightjar.member.http.CleanPathHandler;
+import dev.nightjar.member.http.ClientHandler;
+import dev.nightjar.member.http.ConsoleHandler;
+import dev.nightjar.member.http.DebugHandler;
+import dev.nightjar.member.http.HashKvHandler;
+import dev.nightjar.member.http.MonitoringHandler;
+import dev.nightjar.member.http.PeerHandler;
+import dev.nightjar.member.listener.ClientListener;
+import dev.nightjar.member.listener.ClientServices;
+import dev.nightjar.member.listener.InFlightCalls;
+import dev.nightjar.member.listener.ListenUrls;
+import dev.nightjar.member.listener.PeerAddressBook;
+import dev.nightjar.member.listener.PeerListener;
+import dev.nightjar.member.metrics.ApplyMetrics;
+import dev.nightjar.member.metrics.GrpcMetrics;
+import dev.nightjar.member.metrics.LogMetrics;
+import dev.nightjar.member.metrics.MaintenanceMetrics;
+import dev.nightjar.member.metrics.Metrics;
+import dev.nightjar.member.metrics.NodeMetrics;
+import dev.nightjar.member.metrics.WatchMetrics;
+import dev.nightjar.member.trace.Tracing;
+import dev.nightjar.node.AutomaticActionObserver;
+import dev.nightjar.node.Node;
+import dev.nightjar.node.Node.Observers;
+import dev.nightjar.node.NodeHealth;
+import dev.nightjar.node.NodeSettings;
+import dev.nightjar.node.NodeThreads;
+import dev.nightjar.node.datadir.Identity;
+import dev.nightjar.node.datadir.MemberInitializer;
+import dev.nightjar.node.datadir.MemberRemovedException;
+import dev.nightjar.node.datadir.UnusableFilesException;
+import dev.nightjar.node.handshake.MemberLostException;
+import dev.nightjar.node.integrity.CorruptionChecker;
+import dev.nightjar.node.integrity.HashExchange;
+import dev.nightjar.node.integrity.Scrubber;
+import dev.nightjar.node.integrity.VersionMonitor;
+import dev.nightjar.node.maintenance.CompactionSettings;
+import dev.nightjar.node.peer.PeerConnections;
+import dev.nightjar.node.peer.PeerNetwork;
+import dev.nightjar.node.standby.StandbyHost;
+import dev.nightjar.node.standby.StandbyRouter;
+import dev.nightjar.proto.etcdserverpb.Member;
+import dev.nightjar.services.audit.AuditFile;
+import dev.nightjar.services.audit.AuditLog;
+import dev.nightjar.services.audit.AutomaticActionAuditor;
+import dev.nightjar.services.token.TokenProvider;
+import dev.nightjar.standby.Standby;
+import dev.nightjar.standby.StandbyConfig;
+import dev.nightjar.state.cluster.StandbyRegistry;
+import dev.nightjar.watch.model.WatchLimits;
+import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.HttpHandler;
+import dev.nightjar.wire.RawHandler;
+import dev.nightjar.wire.memory.Resource;
+import dev.nightjar.wire.memory.ResourcePool;
+import dev.nightjar.wire.server.WireServer;
+import dev.nightjar.wire.server.WireServer.ListenException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Creates the components of a server in dependency order, and closes them in reverse order if a step fails. Used once,
+ * on the startup thread; see {@link Lifecycle}.
+ */
+final class ServerStartup {
+    private static final Logger LOG = LoggerFactory.getLogger(ServerStartup.class);
+
+    /** Interval for evicting expired tokens and reloading changed JWT keys. */
+    private static final Duration TOKEN_MAINTENANCE_INTERVAL = Duration.ofSeconds(1);
+
+    private static final long STATE_POLL_MILLIS = 500;
+
+    private final ServerConfig config;
+    private final Metrics metrics;
+    private final ServerEnvironment environment;
+    private final AuditFile.Opener auditOpener;
+    private final Deque<Runnable> rollback = new ArrayDeque<>();
+    private @Nullable AuditLog auditLog;
+    private @Nullable Archive archive;
+    private @Nullable Upload restoredUpload;
+
+    ServerStartup(ServerConfig config, Metrics metrics, ServerEnvironment environment, AuditFile.Opener auditOpener) {
+        this.config = config;
+        this.metrics = metrics;
+        this.environment = environment;
+        this.auditOpener = auditOpener;
+    }
+
+    /** Blocks until the server serves clients. */
+    NightjarServer run() throws StartupException {
+        try {
+            NightjarServer server = start();
+            rollback.clear();
+            return server;
+        } catch (BootstrapException | ConfigException | ListenException | UnusableFilesException e) {
+            throw new StartupException(String.valueOf(e.getMessage()), e);
+        } finally {
+            if (!rollback.isEmpty()) {
+                Lifecycle.stop(Supervisor.current(), rollback.toArray(Runnable[]::new));
+            }
+        }
+    }
+
+    private NightjarServer start()
+            throws StartupException, BootstrapException, ConfigException, ListenException, UnusableFilesException {
+        // Validate, and initialize the data directory of a new member.
+        ListenUrls.check(config);
+        var rootPassword = new RootPassword(config.client().auth());
+        TokenProvider tokens = TokenProvider.create(
+                config.client().auth(), SecureRandom::new, System::nanoTime, InstantSource.system());
+        ClientListener.preloadTls(config, Lifecycle.PRELOADER);
+        openAuditLog();
+        openArchive();
+        Bootstrap bootstrap = bootstrap();
+
+        // Start the node and connect it to its peers.
+        EventLoops loops = environment.loops().get();
+        rollback.push(loops::close);
+        EventLoops peerLoop = loops.newDedicatedLoop("nightjar-peer-loop");
+        PeerAddressBook addresses =
+                new PeerAddressBook(bootstrap.members(), config.peer().advertiseUrls());
+        var local = new PeerConnections.Local(
+                bootstrap.identity().clusterId(), bootstrap.identity().memberId(), environment.clock());
+        PeerConnections connections = PeerListener.newConnections(config, local, addresses, peerLoop, metrics);
+        rollback.push(connections::close);
+        Node node = startNode(bootstrap, loops, connections, addresses, tokens);
+        BackupCoordinator backup = newBackup(node);
+        Standby standby = newStandby(node);
+        StandbyRouter standbyRouter = routeStandby(node, standby);
+        ResourcePool peerPool = config.budget().newPeerPool();
+        limitDescriptors(node.pool, peerPool);
+        PeerListener peers = servePeers(node, peerLoop, connections, peerPool);
+
+        // Serve metrics and health checks while waiting for a quorum.
+        bindMetrics(node);
+        InFlightCalls calls = new InFlightCalls(new GrpcMetrics(
+                metrics, ClientServices.methods(), config.monitoring().extensiveMetrics()));
+        NodeHealth health = new NodeHealth(node.raft, node.reads, node.registries, node.commits);
+        MonitoringHandler monitoring = new MonitoringHandler(health, metrics, node.threads.scrapes);
+        WireServer metricsListener = ClientListener.openMetrics(
+                config, loops, node.pool, AccessController.sameOriginOnly(config, new CleanPathHandler(monitoring)));
+        rollback.push(metricsListener::stopListening);
+        awaitCluster(node, enterCluster(node, loops));
+        addresses.enableConnections(node.identityCheck);
+        enableAuth(node, rootPassword);
+        startStandby(node, standby);
+
+        // Serve clients.
+        Tracing tracing = startTracing();
+        ClientServices services = new ClientServices(
+                config,
+                node,
+                new ClientServices.Tokens(tokens, environment.rootToken()),
+                metrics,
+                calls,
+                loops.all().getFirst(),
+                new ClientServices.Hooks((method, handler) -> decorate(method, handler, tracing), auditLog),
+                standbyRouter);
+        HttpHandler http = clientHandler(node, monitoring, services.gateway());
+        health.onClientPortsOpening();
+        ClientListener clients = ClientListener.open(config, loops, node.pool, services, http);
+        health.onClientPortsOpen();
+        node.leaseClock.start();
+        maybeDefragment(node);
+        NightjarServer server = new NightjarServer(
+                config,
+                loops,
+                node,
+                connections,
+                peers,
+                clients,
+                new NightjarServer.Monitoring(metricsListener, health),
+                new NightjarServer.Extras(tracing, auditLog, backup, standby));
+        rollback.clear();
+        rollback.push(server::abort);
+
+        publishBoundPorts(node, server);
+        if (backup != null) {
+            // An empty standby would upload an empty history.
+            once(node, () -> !node.registries.standby().isBootstrapping(), backup::start);
+        }
+        return server;
+    }
+
+    private static void limitDescriptors(ResourcePool clientPool, ResourcePool peerPool) {
+        var maxConnections = ResourceBudget.Connections.ofFreeDescriptors();
+        clientPool.setLimit(Resource.DESCRIPTORS, maxConnections.clients());
+        peerPool.setLimit(Resource.DESCRIPTORS, maxConnections.peers());
+    }
+
+    /** Runs an action now if a condition of the replicated state holds, and otherwise on the ticker once it does. */
+    private static void once(Node node, BooleanSupplier condition, Runnable action) {
+        if (condition.getAsBoolean()) {
+            action.run();
+        } else if (!node.threads.tasks.isClosed()) {
+            var _ = node.threads.ticker.schedule(
+                    () -> once(node, condition, action), STATE_POLL_MILLIS, TimeUnit.MILLISECONDS);
+        }
+    }
+
+    private Standby newStandby(Node node) {
+        var limits = new StandbyHost.Limits(config.storage().quotaBytes(), config.budget(), node.diskReserve);
+        var host = new StandbyHost(
+                node.store,
+                node.registries,
+                node.raft,
+                node.writes,
+                limits,
+                node.standbyDirectory(),
+                Version.ETCD,
+                node.clock::millis);
+        Standby standby = new Standby(config.standby(), host);
+        rollback.push(standby::close);
+        return standby;
+    }
+
+    private StandbyRouter routeStandby(Node node, Standby standby) {
+        var router = new StandbyRouter(
+                standby,
+                node.registries.standby(),
+                node.raft,
+                node.queries,
+                node.threads.tasks,
+                node.reads.barrier().timeout());
+        node.reads.barrier().setSource(router);
+        return router;
+    }
+
+    /** A member without the flag also leads a standby, if only to say so or to promote it by force. */
+    private void startStandby(Node node, Standby standby) throws StartupException {
+        StandbyRegistry registry = node.registries.standby();
+        StandbyConfig flags = config.standby();
+        if (flags != null) {
+            if (!registry.exists()) {
+                awaitCluster(node, StandbyStartup.begin(flags, node.writes, node.threads));
+            }
+            StandbyStartup.requireStandby(registry, config.member().dataDir());
+        }
+        once(node, registry::exists, () -> {
+            NodeMetrics.bindStandby(metrics, standby, flags != null);
+            standby.start();
+        });
+    }
+
+    /** An advertised port 0 can be resolved only once the client port is bound. */
+    private void publishBoundPorts(Node node, NightjarServer server) throws StartupException {
+        List<ServerUrl> advertised =
+                ListenUrls.resolveAdvertised(config.client().advertiseUrls(), server.clientUrls());
+        if (!advertised.equals(config.client().advertiseUrls())) {
+            awaitCluster(node, node.publish(ServerUrl.toStrings(advertised)));
+        }
+    }
+
+    private void bindMetrics(Node node) {
+        MemberId self = node.raft.identity().memberId();
+        NodeMetrics.bindRaft(metrics, node.raft, node.proposer, node.reads.barrier());
+        NodeMetrics.bindCluster(metrics, self, node.registries, node.cluster, node.clock);
+        NodeMetrics.bindConfig(metrics, config.storage().quotaBytes(), config.features());
+        NodeMetrics.bindStore(metrics, node.store, node.diskReserve);
+        NodeMetrics.bindCounts(metrics, node.counts, node.leaseProposer);
+        NodeMetrics.bindPool(metrics, node.pool);
+        NodeMetrics.bindState(metrics, node.raft.stateLimit());
+        NodeMetrics.bindWatches(metrics, node.watchShards);
+    }
+
+    private void openAuditLog() throws StartupException {
+        Path file = config.log().auditFile();
+        if (file == null) {
+            return;
+        }
+        try {
+            auditLog = AuditLog.open(file, auditOpener, System::nanoTime);
+        } catch (IOException e) {
+            throw new StartupException("cannot open --audit-log " + file + ": " + e, e);
+        }
+        rollback.push(auditLog::close);
+        metrics.auditDropped.bind(auditLog::dropped);
+    }
+
+    private void openArchive() throws StartupException {
+        BackupConfig backup = config.backup();
+        if (backup != null) {
+            try {
+                archive = Archive.openForUploader(backup);
+            } catch (IOException e) {
+                throw new StartupException(
+                        "invalid --backup-key-file"
+                                + (backup.oldKeyFiles().isEmpty() ? "" : " or --backup-old-key-files") + ": "
+                                + e.getMessage(),
+                        e);
+            }
+            rollback.push(archive::close);
+        }
+    }
+
+    private @Nullable BackupCoordinator newBackup(Node node) {
+        if (archive == null) {
+            return null;
+        }
+        int partBytes = config.budget().backupPartBytes();
+        var source = new Uploader.Source(node.store, node.registries, node.clock::millis, partBytes);
+        Uploader uploader = new Uploader(Objects.requireNonNull(config.backup()), archive, source);
+        if (restoredUpload != null) {
+            uploader.continueAfter(restoredUpload);
+        }
+        BackupCoordinator backup = new BackupCoordinator(
+                uploader,
+                node.raft,
+                node.registries.members(),
+                node.cluster.statuses(),
+                node.retentionLimiter,
+                node.diskReserve,
+                node.threads.maintenance,
+                metrics);
+        rollback.push(backup::close);
+        return backup;
+    }
+
+    private Bootstrap bootstrap()
+            throws StartupException, BootstrapException, ConfigException, ListenException, UnusableFilesException {
+        ServerConfig.Member member = config.member();
+        MemberInitializer.raiseTermOfRestore(
+                member.dataDir(), member.walDir(), environment.clock().millis());
+        if (config.standby() != null) {
+            StandbyStartup.requireNoEtcdData(member.dataDir());
+        }
+        Bootstrapper.importEtcdData(config);
+        Bootstrap bootstrap;
+        if (config.cluster().isAuto()) {
+            try (AutoBootstrap auto = new AutoBootstrap(config, metrics)) {
+                bootstrap = initialize(auto.resolve());
+            }
+        } else {
+            bootstrap = initialize(Bootstrapper.resolve(config));
+        }
+        if (config.cluster().forceNew() && Identity.existsIn(member.dataDir())) {
+            MemberInitializer.forceNewCluster(
+                    member.dataDir(), member.walDir(), environment.clock().millis());
+        }
+        return bootstrap;
+    }
+
+    /** Writes the initial state if this member starts a cluster. */
+    private Bootstrap initialize(Bootstrap bootstrap)
+            throws StartupException, BootstrapException, UnusableFilesException {
+        ServerConfig.Member member = config.member();
+        if (bootstrap.voters().isEmpty() || Identity.existsIn(member.dataDir())) {
+            return bootstrap;
+        }
+        var initializer =
+                new MemberInitializer(member.dataDir(), member.walDir(), bootstrap.identity(), bootstrap.members());
+        BackupConfig backup = config.backup();
+        if (backup != null && backup.restoresAtStart()) {
+            try (Archive source = Archive.open(backup.url(), backup.keyFile(), backup.oldKeyFiles())) {
+                restoredUpload = StartupRestore.run(backup, source, initializer, environment.clock());
+            } catch (IOException e) {
+                throw new StartupException("cannot restore the backup: " + FileErrors.describe(e), e);
+            }
+            if (Identity.existsIn(member.dataDir())) {
+                return Bootstrapper.resolve(config);
+            }
+        }
+        if (bootstrap.voters().size() > 1 || config.cluster().isAuto()) {
+            initializer.bootstrap();
+        }
+        return bootstrap;
+    }
+
+    private Node startNode(
+            Bootstrap bootstrap, EventLoops loops, PeerNetwork network, PeerAddressBook addresses, TokenProvider tokens)
+            throws UnusableFilesException {
+        LogMetrics logMetrics = new LogMetrics(metrics);
+        Observers observers = new Observers(
+                logMetrics,
+                new WatchMetrics(metrics),
+                new MaintenanceMetrics(metrics, InstantSource.system()),
+                new ApplyMetrics(metrics, config.monitoring().slowApplyThreshold()),
+                tokens,
+                auditLog == null ? AutomaticActionObserver.NONE : new AutomaticActionAuditor(auditLog));
+        Node node = Node.start(
+                nodeSettings(bootstrap),
+                loops.all(),
+                environment.network().apply(bootstrap.identity().memberId(), network),
+                environment.disk(),
+                observers);
+        rollback.push(node::close);
+        addresses.useRegistry(node.registries.members(), node.consensus.membership()::isRequired);
+        // With --force-new-cluster, the former peers must not connect until they have been removed.
+        if (!config.cluster().forceNew() || !bootstrap.members().isEmpty()) {
+            addresses.enableConnections(node.identityCheck);
+        }
+        NodeThreads.repeat(node.threads.maintenance, TOKEN_MAINTENANCE_INTERVAL.toMillis(), tokens::maintain);
+
+        Scrubber scrubber = new Scrubber(node.store, node.threads.maintenance, InstantSource.system());
+        metrics.scrubbedBytes.bind(scrubber::scrubbedBytes);
+        metrics.scrubFailures.bind(scrubber::failedPasses);
+        metrics.lastScrub.bind(scrubber::lastPassSeconds);
+        scrubber.start(config.storage().scrubInterval());
+        logMetrics.onSnapshotRejected(scrubber::requestPass); // the follower may have found a corrupt file
+        return node;
+    }
+
+    private NodeSettings nodeSettings(Bootstrap bootstrap) {
+        Member member = Member.newBuilder()
+                .setName(config.member().name())
+                .addAllPeerURLs(ServerUrl.toStrings(config.peer().advertiseUrls()))
+                .addAllClientURLs(ServerUrl.toStrings(config.client().advertiseUrls()))
+                .build();
+        ServerConfig.Requests requests = config.requests();
+        WatchLimits.Stream stream = WatchLimits.Stream.DEFAULT;
+        WatchLimits watch = new WatchLimits(
+                config.budget().historyBytes(),
+                WatchLimits.Dispatch.DEFAULT,
+                WatchLimits.CatchUp.DEFAULT,
+                WatchLimits.Revision.DEFAULT,
+                new WatchLimits.Stream(
+                        stream.responseBytes(),
+                        requests.maxMessageBytes(),
+                        stream.compactedIds(),
+                        stream.queuedResponses()),
+                requests.watchProgressNotifyInterval(),
+                config.maxThrottleDelay());
+        return new NodeSettings(
+                config.member().dataDir(),
+                config.member().walDir(),
+                bootstrap.identity(),
+                member,
+                bootstrap.voters(),
+                new ConsensusConfig.Timing(
+                        config.raft().electionTimeout(), config.raft().heartbeatInterval(), config.maxThrottleDelay()),
+                config.storage().quotaBytes(),
+                config.storage().autoDisarm(),
+                config.raft().snapshotCount(),
+                watch,
+                config.storage().fsync(),
+                compaction(config.storage().compaction(), config.maxThrottleDelay()),
+                new NodeSettings.ReadReplicas(
+                        config.cluster().readReplica(),
+                        config.cluster().reconfig().maxReadReplicas()),
+                config.budget(),
+                config.budget().newClientPool(config.client().grpc().maxUnreadBytes()),
+                environment.clock(),
+                Version.NIGHTJAR);
+    }
+
+    private static CompactionSettings compaction(ServerConfig.Compaction settings, Duration maxThrottleDelay) {
+        return new CompactionSettings(
+                switch (settings.mode()) {
+                    case PERIODIC -> CompactionSettings.Mode.PERIODIC;
+                    case REVISION -> CompactionSettings.Mode.REVISION;
+                },
+                settings.retention(),
+                settings.batchLimit(),
+                settings.sleepInterval(),
+                maxThrottleDelay);
+    }
+
+    /** Opens the peer listener and starts the version and corruption checks, which query the other members. */
+    private PeerListener servePeers(Node node, EventLoops loops, PeerConnections connections, ResourcePool pool)
+            throws StartupException, ConfigException, ListenException {
+        MemberId self = node.raft.identity().memberId();
+        Consumer<Throwable> stop = node.stopped()::complete;
+        // Both register their request handlers on construction, which must precede the first peer request.
+        var versions = new VersionMonitor(node.raft, node.registries, node.queries, node.writes, stop, Version.ETCD);
+        var hashes = new HashExchange(self, node.store, node.registries.members(), node.queries, node.admin);
+        CorruptionChecker corruption = new CorruptionChecker(
+                hashes, node.store, node.raft, node.registries, node.writes, node.threads.maintenance, stop);
+        String clusterId = Long.toHexString(node.raft.identity().clusterId());
+        HttpHandler members = new PeerHandler(
+                node.registries.members()::all,
+                node.registries.members()::isReplica,
+                clusterId,
+                node.registries.version()::withPatch);
+        var joins = new JoinHandler(
+                config,
+                node.raft,
+                node.registries,
+                node.reads.barrier(),
+                node.cluster,
+                new JoinClient(config, loops),
+                node.threads.tasks);
+        HttpHandler http =
+                new HashKvHandler(clusterId, node.store::publishedRevision, corruption::hash, joins.before(members));
+        PeerListener listener = PeerListener.open(
+                config, loops, AccessController.sameOriginOnly(config, new CleanPathHandler(http)), connections, pool);
+        rollback.push(listener::close);
+
+        ServerConfig.Checks checks = config.cluster().checks();
+        if (versions.isTooOld()) {
+            throw new StartupException(versions.tooOldMessage());
+        }
+        versions.start(node.threads.maintenance, checks.downgradeCheckInterval());
+        if (config.features().isEnabled(FeatureGates.INITIAL_CORRUPT_CHECK) && !corruption.initialCheck()) {
+            String error = self + " found data inconsistency with peers";
+            LOG.atError().addKeyValue("error", error).log("checkInitialHashKV failed");
+            throw new StartupException(error);
+        }
+        if (checks.corruptCheckInterval().isPositive()) {
+            corruption.startPeriodicCheck(checks.corruptCheckInterval());
+        }
+        if (config.features().isEnabled(FeatureGates.COMPACT_HASH_CHECK)) {
+            corruption.startCompactHashCheck(checks.compactHashCheckInterval());
+        }
+        return listener;
+    }
+
+    /** Commits this member's name and client URLs. One that has joined by itself also becomes a voter. */
+    private CompletableFuture<Void> enterCluster(Node node, EventLoops loops) {
+        List<String> clientUrls = ServerUrl.toStrings(config.client().advertiseUrls());
+        if (!config.cluster().isAuto()) {
+            return node.publish(clientUrls);
+        }
+        var promotion = new AutoPromotion(
+                config.cluster(), node.raft, node.registries.members(), node.cluster, node.threads.tasks);
+        promotion.stopWhenExcluded(new JoinClient(config, loops), node.stopped()::complete);
+        return node.awaitLeader().thenCompose(_ -> promotion.run(() -> node.publish(clientUrls)));
+    }
+
+    /** Waits for a step that needs a quorum. */
+    private static void awaitCluster(Node node, CompletableFuture<?> step) throws StartupException {
+        try {
+            CompletableFuture.anyOf(step, node.stopped()).get();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new StartupException("interrupted while waiting for a leader", e);
+        } catch (ExecutionException e) {
+            if (!node.stopped().isDone()) {
+                Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
+                throw new StartupException("cannot join the cluster: " + cause.getMessage(), e);
+            }
+        }
+        // A stopping node also fails the proposal; report why it stopped instead.
+        if (node.stopped().isDone()) {
+            Throwable reason = node.stopped().join();
+            String message = String.valueOf(reason.getMessage());
+            boolean membershipError = reason instanceof MemberRemovedException
+                    || reason instanceof MemberLostException
+                    || reason instanceof BootstrapException;
+            throw new StartupException(membershipError ? message : "Raft failed during startup: " + message);
+        }
+    }
+
+    private static void enableAuth(Node node, RootPassword rootPassword) throws StartupException {
+        rootPassword.enableAuth(
+                new RootPassword.Member(node.registries.auth()::view, node.writes, node.threads, node.stopped()));
+    }
+
+    /** Returns null if tracing is disabled, in which case OpenTelemetry is never loaded. */
+    private @Nullable Tracing startTracing() {
+        if (!config.monitoring().tracing().enabled()) {
+            return null;
+        }
+        Tracing tracing = Tracing.start(config.monitoring().tracing());
+        rollback.push(tracing::close);
+        return tracing;
+    }
+
+    private RawHandler decorate(String method, RawHandler handler, @Nullable Tracing tracing) {
+        RawHandler intercepted = environment.interceptor().apply(method, handler);
+        return tracing == null ? intercepted : tracing.trace(method, intercepted);
+    }
+
+    private HttpHandler clientHandler(Node node, MonitoringHandler monitoring, @Nullable HttpHandler gateway) {
+        ServerConfig.Http http = config.http();
+        DebugHandler debug = new DebugHandler(
+                () -> DebugHandler.variables(node.raft.identity().memberId().toString(), node.raft.status()),
+                http.debugEndpoints(),
+                node.threads.scrapes);
+        ConsoleHandler console = http.console() ? new ConsoleHandler(node.threads.scrapes) : null;
+        HttpHandler routes =
+                new ClientHandler(node.registries.version()::withPatch, monitoring, debug, gateway, console);
+        return AccessController.forClients(config, new CleanPathHandler(routes));
+    }
+
+    /** Applies {@code --bootstrap-defrag-threshold-megabytes}. Unlike etcd, the member serves while it defragments. */
+    private void maybeDefragment(Node node) {
+        long thresholdMegabytes = config.storage().defragThresholdMegabytes();
+        if (thresholdMegabytes == 0) {
+            return;
+        }
+        long sizeBytes = node.store.sizeBytes();
+        long inUseBytes = node.store.sizeInUseBytes();
+        if ((sizeBytes - inUseBytes) >> 20 < thresholdMegabytes) {
+            LOG.atInfo()
+                    .addKeyValue("current-db-size-bytes", sizeBytes)
+                    .addKeyValue("current-db-size-in-use-bytes", inUseBytes)
+                    .addKeyValue("bootstrap-defrag-threshold-megabytes", thresholdMegabytes)
+                    .log("Skipping defragmentation");
+            return;
+        }
+        node.defragmentAutomatically(error -> {
+            if (error != null) {
+                LOG.atWarn().addKeyValue("error", error.toString()).log("failed to defragment");
+            }
+        });
+    }
+}

@@ -1,0 +1,190 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.member.bootstrap;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.nightjar.config.ConfigException;
+import dev.nightjar.config.ServerConfig;
+import dev.nightjar.config.ServerUrl;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.member.tls.TlsEndpoint;
+import dev.nightjar.proto.etcdserverpb.Member;
+import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.outbound.SimpleHttpClient;
+import dev.nightjar.wire.outbound.SimpleHttpClient.Response;
+import io.netty.handler.codec.http.HttpMethod;
+import io.netty.handler.ssl.SslContext;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
+
+/** Sends the requests of the {@link JoinProtocol}. All methods block. Thread-safe. */
+public final class JoinClient {
+    /** Covers four slow round trips: TCP, TLS, HTTP and a read barrier. */
+    static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
+
+    /** Covers the leader's probe, a removal and an addition. */
+    private static final Duration JOIN_TIMEOUT = Duration.ofSeconds(30);
+
+    private final ServerConfig config;
+    private final SimpleHttpClient http;
+
+    @GuardedBy("this")
+    private @Nullable TlsEndpoint tls;
+
+    /** What a probe has found at a peer URL. */
+    sealed interface PeerState {}
+
+    record Empty(String fingerprint, String nonce) implements PeerState {}
+
+    record Quorum(MembersClient.Cluster cluster, List<ServerUrl> leaderUrls, boolean hasRemovedSender)
+            implements PeerState {}
+
+    /** @param reason continues a sentence that starts with the member's name */
+    record Unavailable(String reason) implements PeerState {}
+
+    public JoinClient(ServerConfig config, EventLoops loops) {
+        this.config = config;
+        this.http = new SimpleHttpClient(loops, loops::runBlocking, MembersClient.MAX_RESPONSE_BYTES);
+    }
+
+    /** Probes the other members of {@code --initial-cluster}. */
+    Map<ServerUrl, PeerState> probePeers() throws BootstrapException, InterruptedException {
+        return probe(peerUrls());
+    }
+
+    private List<ServerUrl> peerUrls() {
+        return config.cluster().initial().peerUrlsExcept(config.member().name());
+    }
+
+    /** Probes all URLs at once, until one reports a quorum. Those that have not responded are left out. */
+    Map<ServerUrl, PeerState> probe(List<ServerUrl> urls) throws BootstrapException, InterruptedException {
+        return probe(urls, "");
+    }
+
+    private Map<ServerUrl, PeerState> probe(List<ServerUrl> urls, String sender)
+            throws BootstrapException, InterruptedException {
+        Map<ServerUrl, PeerState> states = new ConcurrentHashMap<>();
+        List<CompletableFuture<Response>> requests = new ArrayList<>();
+        Semaphore responses = new Semaphore(0);
+        try {
+            for (ServerUrl url : urls) {
+                CompletableFuture<Response> request = send(HttpMethod.GET, url, JoinProtocol.PROBE + sender);
+                requests.add(request);
+                var _ = request.whenComplete((response, failure) -> {
+                    PeerState state = failure == null
+                            ? parse(url, response)
+                            : new Unavailable("is unreachable: " + describe(failure));
+                    states.put(url, state);
+                    responses.release(state instanceof Quorum ? urls.size() : 1);
+                });
+            }
+            var _ = responses.tryAcquire(urls.size(), PROBE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+            return Map.copyOf(states);
+        } finally {
+            requests.forEach(request -> request.cancel(false));
+        }
+    }
+
+    private static PeerState parse(ServerUrl url, Response response) {
+        String fingerprint = response.headers().get(JoinProtocol.EMPTY);
+        if (fingerprint != null) {
+            return new Empty(fingerprint, response.headers().get(JoinProtocol.NONCE, ""));
+        }
+        try {
+            MembersClient.Cluster cluster = MembersClient.parseCluster(response);
+            if (!cluster.isNightjar()) {
+                return new Unavailable("runs etcd");
+            }
+            cluster.requireSameProtocol();
+            // A stale DNS record can lead to a member of another cluster.
+            if (cluster.members().stream()
+                    .noneMatch(member -> member.getPeerURLsList().contains(url.toString()))) {
+                return new Unavailable("belongs to a cluster in which no member has the peer URL " + url);
+            }
+            for (Member member : cluster.members()) {
+                if (Long.toHexString(member.getID()).equals(response.headers().get(JoinProtocol.LEADER))) {
+                    return new Quorum(
+                            cluster,
+                            ServerUrl.parseAll(member.getPeerURLsList()),
+                            Boolean.parseBoolean(response.headers().get(JoinProtocol.REMOVED)));
+                }
+            }
+            return new Unavailable("has data but no quorum");
+        } catch (BootstrapException e) {
+            return new Unavailable("has an " + e.getMessage());
+        } catch (ConfigException | RuntimeException e) {
+            return new Unavailable("has sent no member list: " + describe(e));
+        }
+    }
+
+    static @Nullable Quorum findQuorum(Map<ServerUrl, PeerState> states) {
+        return states.values().stream()
+                .filter(Quorum.class::isInstance)
+                .map(Quorum.class::cast)
+                .findAny()
+                .orElse(null);
+    }
+
+    /** Returns a quorum of the peers that does not have this member, or null if they report none. */
+    @Nullable
+    Quorum findQuorumWithout(MemberId self) throws BootstrapException, InterruptedException {
+        Quorum quorum = findQuorum(probe(peerUrls(), self.toString()));
+        return quorum == null || quorum.cluster.contains(self) ? null : quorum;
+    }
+
+    /**
+     * Asks the leader to add this member, and returns the new ID.
+     *
+     * @throws IOException if the request was refused or its outcome is unknown; it may be repeated
+     */
+    MemberId join(Quorum quorum, JoinProtocol.Request request)
+            throws IOException, BootstrapException, InterruptedException {
+        Exception failure = new IOException("it has no peer URL");
+        for (ServerUrl url : quorum.leaderUrls) {
+            CompletableFuture<Response> sent = send(HttpMethod.POST, url, request.encode());
+            try {
+                Response response = sent.get(JOIN_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+                if (response.status() != MembersClient.OK) {
+                    throw new IOException("the leader at " + url + " has refused: "
+                            + response.body().strip());
+                }
+                return MemberId.parse(response.body());
+            } catch (ExecutionException | TimeoutException | IllegalArgumentException e) {
+                failure = e;
+            } finally {
+                sent.cancel(false);
+            }
+        }
+        throw new IOException("the leader does not respond: " + describe(failure), failure);
+    }
+
+    private CompletableFuture<Response> send(HttpMethod method, ServerUrl url, String target)
+            throws BootstrapException {
+        return http.send(method, MembersClient.addressOf(url), url.scheme().isSecure() ? tlsContext() : null, target);
+    }
+
+    private synchronized SslContext tlsContext() throws BootstrapException {
+        if (tls == null) {
+            tls = new MembersClient(config.peer()).tls();
+        }
+        return tls.clientContext();
+    }
+
+    private static String describe(Throwable failure) {
+        Throwable cause = failure.getCause();
+        return cause != null ? describe(cause) : Objects.requireNonNullElse(failure.getMessage(), failure.toString());
+    }
+}

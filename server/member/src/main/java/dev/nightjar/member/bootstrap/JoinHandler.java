@@ -1,0 +1,236 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.member.bootstrap;
+
+import dev.nightjar.config.MemberIds;
+import dev.nightjar.config.ServerConfig;
+import dev.nightjar.config.ServerUrl;
+import dev.nightjar.config.TlsConfig;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.member.bootstrap.JoinProtocol.Request;
+import dev.nightjar.node.ClusterAdmin;
+import dev.nightjar.node.RaftStatus;
+import dev.nightjar.node.proposal.ReadBarrier;
+import dev.nightjar.proto.etcdserverpb.Member;
+import dev.nightjar.state.ApiError;
+import dev.nightjar.state.apply.MemberChange;
+import dev.nightjar.state.apply.Registries;
+import dev.nightjar.wire.HttpExchange;
+import dev.nightjar.wire.HttpHandler;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Serves the {@link JoinProtocol} on a running member. The leader adds an empty member as a learner with a new ID, after it
+ * has removed the entry with the same peer URLs. Thread-safe.
+ *
+ * <p>A member that is paused or cut off looks like one that is lost. An entry is therefore replaced only if the leader
+ * finds the requesting process at that entry's URL.
+ */
+public final class JoinHandler {
+    private static final Logger LOG = LoggerFactory.getLogger(JoinHandler.class);
+
+    /** Bounds memory: a waiting probe retains its HTTP request even after the client has disconnected. */
+    private static final int MAX_WAITING_PROBES = 128;
+
+    private final ServerConfig config;
+    private final RaftStatus raft;
+    private final Registries registries;
+    private final ReadBarrier barrier;
+    private final ClusterAdmin cluster;
+    private final JoinClient client;
+    private final Executor tasks;
+    private final Semaphore probes = new Semaphore(MAX_WAITING_PROBES);
+    private final Semaphore joins = new Semaphore(1);
+
+    public JoinHandler(
+            ServerConfig config,
+            RaftStatus raft,
+            Registries registries,
+            ReadBarrier barrier,
+            ClusterAdmin cluster,
+            JoinClient client,
+            Executor tasks) {
+        this.config = config;
+        this.raft = raft;
+        this.registries = registries;
+        this.barrier = barrier;
+        this.cluster = cluster;
+        this.client = client;
+        this.tasks = tasks;
+    }
+
+    /** Returns a handler that passes all other requests to {@code next}, which must serve {@code /members} on any thread. */
+    public HttpHandler before(HttpHandler next) {
+        return exchange -> {
+            if (exchange.method().equals("POST") && exchange.path().equals(JoinProtocol.JOIN)) {
+                serveJoin(exchange);
+            } else if (exchange.target().startsWith(JoinProtocol.PROBE) && raft.hasLeader() && probes.tryAcquire()) {
+                serveProbe(exchange, next);
+            } else {
+                next.handle(exchange);
+            }
+        };
+    }
+
+    private void serveProbe(HttpExchange exchange, HttpHandler members) {
+        barrier.await(Runnable::run, JoinClient.PROBE_TIMEOUT, error -> {
+            probes.release();
+            MemberId leader = raft.status().leader();
+            if (error == null && leader != null) {
+                exchange.setResponseHeader(JoinProtocol.LEADER, leader.toString());
+                String sender = exchange.target().substring(JoinProtocol.PROBE.length());
+                boolean removed = registries.members().removed().keySet().stream()
+                        .map(Long::toHexString)
+                        .anyMatch(sender::equals);
+                exchange.setResponseHeader(JoinProtocol.REMOVED, Boolean.toString(removed));
+            }
+            members.handle(exchange);
+        });
+    }
+
+    private void serveJoin(HttpExchange exchange) {
+        boolean certified = exchange.tlsSession() != null
+                && requiresCertificate(config.peer().tls());
+        Request request;
+        try {
+            authorize(certified);
+            request = Request.decode(exchange.query());
+            require(joins.tryAcquire(), "another member is joining");
+        } catch (BootstrapException e) {
+            refuse(exchange, e);
+            return;
+        }
+        tasks.execute(() -> {
+            try {
+                JoinProtocol.respond(
+                        exchange, MembersClient.OK, admit(request, certified).toString(), Map.of());
+            } catch (BootstrapException e) {
+                refuse(exchange, e);
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                refuse(exchange, new BootstrapException(ApiError.STOPPED.text(), e));
+            } finally {
+                joins.release();
+            }
+        });
+    }
+
+    private static void refuse(HttpExchange exchange, BootstrapException reason) {
+        JoinProtocol.respond(exchange, 412, reason.getMessage() + "\n", Map.of());
+    }
+
+    /** Without a certificate, the peer port allows only what every client of this cluster could do anyway. */
+    private void authorize(boolean certified) throws BootstrapException {
+        boolean open = config.cluster().isAuto()
+                && !requiresCertificate(config.peer().tls())
+                && !requiresClientCredentials(config)
+                && !registries.auth().view().enabled();
+        require(
+                certified || open,
+                "joining needs a peer certificate (--peer-trusted-ca-file), unless all members have"
+                        + " --initial-cluster-state=auto and use neither authentication nor client certificates");
+    }
+
+    static boolean requiresClientCredentials(ServerConfig config) {
+        return requiresCertificate(config.client().tls())
+                || config.client().auth().rootPasswordFile() != null;
+    }
+
+    static boolean requiresCertificate(TlsConfig tls) {
+        return tls.verification().isCertificateRequired();
+    }
+
+    private MemberId admit(Request request, boolean certified) throws BootstrapException, InterruptedException {
+        require(request.clusterId() == raft.identity().clusterId(), "cluster ID mismatch");
+        // Other members ignore their token once they have data, so it may be wrong.
+        require(
+                !config.cluster().isAuto()
+                        || request.token().equals(config.cluster().initial().token()),
+                "it has another --initial-cluster-token");
+        CompletableFuture<Boolean> current = new CompletableFuture<>();
+        barrier.await(Runnable::run, error -> current.complete(error == null));
+        require(current.join() && raft.status().isLeader(), ApiError.NOT_LEADER.text());
+        authorize(certified);
+
+        Map<ServerUrl, JoinClient.PeerState> states = client.probe(request.urls());
+        Member old = findOldEntry(request); // after the probe, during which the old member may reconnect
+        requireSenderAtItsUrls(request, states);
+        if (old != null) {
+            change(new MemberChange(MemberChange.Kind.REMOVE, old, 0));
+        }
+        MemberId id = MemberIds.memberId(request.urls(), UUID.randomUUID().toString());
+        ServerConfig.Reconfig limits = config.cluster().reconfig();
+        // A learner that never becomes a voter must not keep the cluster from regaining a member.
+        boolean returns = registries.members().removed().values().stream().anyMatch(request::sharesUrlWith);
+        long maxLearners = returns ? Long.MAX_VALUE : limits.maxLearners();
+        change(
+                request.replica()
+                        ? new MemberChange(
+                                MemberChange.Kind.ADD_REPLICA, request.toLearner(id), limits.maxReadReplicas())
+                        : new MemberChange(MemberChange.Kind.ADD, request.toLearner(id), maxLearners));
+        LOG.atInfo()
+                .addKeyValue("name", request.name())
+                .addKeyValue("added-peer-id", id.toString())
+                .addKeyValue("replaced-peer-id", old == null ? "" : Long.toHexString(old.getID()))
+                .log("admitted an empty member");
+        return id;
+    }
+
+    /** Returns the entry that the request replaces, if any. Throws if one is in its way and must stay. */
+    private @Nullable Member findOldEntry(Request request) throws BootstrapException {
+        Member old = null;
+        for (Member member : registries.members().all()) {
+            if (request.sharesUrlWith(member) || request.name().equals(member.getName())) {
+                MemberId id = new MemberId(member.getID());
+                String entry = "member " + id + " (" + member.getName() + "="
+                        + String.join(",", member.getPeerURLsList()) + ")";
+                boolean running = id.equals(raft.identity().memberId())
+                        || cluster.connectedSinceNanos().applyAsLong(id) != 0;
+                require(!running, entry + " is still running");
+                require(
+                        old == null && ServerUrl.toStrings(request.urls()).containsAll(member.getPeerURLsList()),
+                        entry + " has other peer URLs; if it is lost, run 'member remove'");
+                require(
+                        registries.members().isReplica(id.value()) == request.replica(),
+                        entry + " has another role; correct --read-replica, or run 'member remove'");
+                old = member;
+            }
+        }
+        return old;
+    }
+
+    private static void requireSenderAtItsUrls(Request request, Map<ServerUrl, JoinClient.PeerState> states)
+            throws BootstrapException {
+        for (ServerUrl url : request.urls()) {
+            switch (states.get(url)) {
+                case JoinClient.Empty empty when empty.nonce().equals(request.nonce()) -> {}
+                case JoinClient.Unavailable(String reason) ->
+                    throw new BootstrapException("seen from there, " + url + " " + reason);
+                case null -> throw new BootstrapException("it gets no response from " + url);
+                default -> throw new BootstrapException("it finds another process at " + url);
+            }
+        }
+    }
+
+    private void change(MemberChange change) throws BootstrapException {
+        ApiError error = cluster.changeAutomatically(change);
+        if (error != null) {
+            throw new BootstrapException(error.text());
+        }
+    }
+
+    private static void require(boolean condition, String reason) throws BootstrapException {
+        if (!condition) {
+            throw new BootstrapException(reason);
+        }
+    }
+}

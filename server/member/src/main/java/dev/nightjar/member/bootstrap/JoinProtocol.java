@@ -1,0 +1,109 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.member.bootstrap;
+
+import dev.nightjar.config.ConfigException;
+import dev.nightjar.config.InitialCluster;
+import dev.nightjar.config.MemberIds;
+import dev.nightjar.config.ServerUrl;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.proto.etcdserverpb.Member;
+import dev.nightjar.wire.HttpExchange;
+import io.netty.handler.codec.http.QueryStringEncoder;
+import java.nio.charset.StandardCharsets;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.function.UnaryOperator;
+
+/**
+ * The HTTP messages of {@code --initial-cluster-state=auto} on the peer port.
+ *
+ * <pre>
+ *   GET /members?probe=SENDER_ID (empty if it has none)
+ *     200, members, LEADER    a member with a quorum; the list is current, and so is REMOVED
+ *     200, members            a member without a quorum, etcd, or Nightjar 0.3.0
+ *     503, EMPTY, NONCE       an empty member
+ *   POST /join?name=&amp;url=&amp;replica=&amp;token=&amp;cluster=&amp;nonce=
+ *     200, new member ID      the leader has added the sender as a learner
+ *     other, reason           the sender tries again
+ * </pre>
+ */
+final class JoinProtocol {
+    static final String PROBE = "/members?probe=";
+    static final String JOIN = "/join";
+
+    /** The leader's ID. */
+    static final String LEADER = "X-Nightjar-Leader";
+
+    /** Whether the cluster has removed the sender, as opposed to never having known it. */
+    static final String REMOVED = "X-Nightjar-Removed";
+
+    /** The {@link #fingerprint} of an empty member. */
+    static final String EMPTY = "X-Nightjar-Empty";
+
+    /** Identifies the process of an empty member. */
+    static final String NONCE = "X-Nightjar-Nonce";
+
+    private JoinProtocol() {}
+
+    /** Digests a member's name and flags. Members that disagree on them could each bootstrap a cluster. */
+    static String fingerprint(InitialCluster cluster, String name) {
+        return MemberIds.memberId(List.of(), String.join("\n", name, cluster.text(), cluster.token()))
+                .toString();
+    }
+
+    static void respond(HttpExchange exchange, int status, String text, Map<String, String> headers) {
+        exchange.respond(status, "text/plain; charset=utf-8", text.getBytes(StandardCharsets.UTF_8), headers);
+    }
+
+    /** An empty member's request to be added. */
+    record Request(String name, List<ServerUrl> urls, boolean replica, String token, long clusterId, String nonce) {
+        private static final int MAX_URLS = 16;
+
+        String encode() {
+            QueryStringEncoder target = new QueryStringEncoder(JOIN);
+            target.addParam("name", name);
+            urls.forEach(url -> target.addParam("url", url.toString()));
+            target.addParam("replica", Boolean.toString(replica));
+            target.addParam("token", token);
+            target.addParam("cluster", Long.toHexString(clusterId));
+            target.addParam("nonce", nonce);
+            return target.toString();
+        }
+
+        static Request decode(Map<String, List<String>> query) throws BootstrapException {
+            UnaryOperator<String> value =
+                    key -> query.getOrDefault(key, List.of("")).getFirst();
+            List<String> urls = query.getOrDefault("url", List.of());
+            if (value.apply("name").isEmpty() || urls.isEmpty() || urls.size() > MAX_URLS) {
+                throw new BootstrapException("a member needs a name, and from 1 to " + MAX_URLS + " peer URLs");
+            }
+            try {
+                return new Request(
+                        value.apply("name"),
+                        ServerUrl.parseAll(urls),
+                        Boolean.parseBoolean(value.apply("replica")),
+                        value.apply("token"),
+                        Long.parseUnsignedLong(value.apply("cluster"), 16),
+                        value.apply("nonce"));
+            } catch (ConfigException | NumberFormatException e) {
+                throw new BootstrapException("malformed request: " + e.getMessage(), e);
+            }
+        }
+
+        Member toLearner(MemberId id) {
+            return Member.newBuilder()
+                    .setID(id.value())
+                    .addAllPeerURLs(ServerUrl.toStrings(urls))
+                    .setIsLearner(true)
+                    .build();
+        }
+
+        boolean sharesUrlWith(Member member) {
+            return !Collections.disjoint(ServerUrl.toStrings(urls), member.getPeerURLsList());
+        }
+    }
+}

@@ -1,0 +1,13 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+/**
+ * Determines a new member's identity and initial membership from static configuration, DNS SRV records or a discovery
+ * service. Runs on the thread that starts the server and writes nothing to disk.
+ *
+ * <p>Start reading at {@link dev.nightjar.member.bootstrap.Bootstrapper}, which produces a
+ * {@link dev.nightjar.member.bootstrap.Bootstrap}.
+ */
+@org.jspecify.annotations.NullMarked
+package dev.nightjar.member.bootstrap;

@@ -1,0 +1,272 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.member.listener;
+
+import dev.nightjar.config.ServerConfig;
+import dev.nightjar.gateway.Gateway;
+import dev.nightjar.member.metrics.Metrics;
+import dev.nightjar.member.metrics.RequestMetrics;
+import dev.nightjar.node.Node;
+import dev.nightjar.node.RaftStatus;
+import dev.nightjar.node.ReadPath;
+import dev.nightjar.node.WatchShards;
+import dev.nightjar.node.WritePath;
+import dev.nightjar.node.standby.StandbyRouter;
+import dev.nightjar.proto.etcdserverpb.AuthGrpc;
+import dev.nightjar.proto.etcdserverpb.ClusterGrpc;
+import dev.nightjar.proto.etcdserverpb.KVGrpc;
+import dev.nightjar.proto.etcdserverpb.LeaseGrpc;
+import dev.nightjar.proto.etcdserverpb.MaintenanceGrpc;
+import dev.nightjar.proto.etcdserverpb.WatchGrpc;
+import dev.nightjar.proto.health.HealthGrpc;
+import dev.nightjar.proto.v1.AdminGrpc;
+import dev.nightjar.proto.v1.HistoryGrpc;
+import dev.nightjar.proto.v1.SubscriptionGrpc;
+import dev.nightjar.proto.v3electionpb.ElectionGrpc;
+import dev.nightjar.proto.v3lockpb.LockGrpc;
+import dev.nightjar.services.Authenticator;
+import dev.nightjar.services.CallInterceptor;
+import dev.nightjar.services.ChunkedResponse.MinReadRate;
+import dev.nightjar.services.HeaderWriter;
+import dev.nightjar.services.MethodRegistry;
+import dev.nightjar.services.RequestObserver;
+import dev.nightjar.services.RequestSizeLimit;
+import dev.nightjar.services.StandbyInterceptor;
+import dev.nightjar.services.admin.ClusterServer;
+import dev.nightjar.services.admin.HealthService;
+import dev.nightjar.services.admin.HistoryServer;
+import dev.nightjar.services.admin.MaintenanceServer;
+import dev.nightjar.services.admin.ReflectionService;
+import dev.nightjar.services.admin.StandbyServer;
+import dev.nightjar.services.admin.UsageServer;
+import dev.nightjar.services.admin.WatcherListServer;
+import dev.nightjar.services.audit.AuditLog;
+import dev.nightjar.services.auth.AuthServer;
+import dev.nightjar.services.auth.PasswordHasher;
+import dev.nightjar.services.kv.KvServer;
+import dev.nightjar.services.lease.ElectionServer;
+import dev.nightjar.services.lease.LeaseServer;
+import dev.nightjar.services.lease.LockQueue;
+import dev.nightjar.services.lease.LockServer;
+import dev.nightjar.services.subscribe.SubscriptionServer;
+import dev.nightjar.services.token.TokenProvider;
+import dev.nightjar.services.watch.WatchServer;
+import dev.nightjar.state.apply.Registries;
+import dev.nightjar.state.auth.AuthView;
+import dev.nightjar.state.cluster.StandbyRegistry;
+import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.HttpHandler;
+import dev.nightjar.wire.RawHandler;
+import dev.nightjar.wire.inprocess.InProcessChannel;
+import dev.nightjar.wire.memory.ResourcePool;
+import dev.nightjar.wire.server.WireServer;
+import io.grpc.MethodDescriptor;
+import io.grpc.ServiceDescriptor;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Creates the gRPC services and the JSON gateway of a member, which all client listeners share. */
+public final class ClientServices {
+
+    private static final String KEEP_ALIVE = LeaseGrpc.getLeaseKeepAliveMethod().getFullMethodName();
+
+    /** Methods whose calls last until the client ends them. */
+    static final Set<String> LONG_LIVED_METHODS = Set.of(
+            WatchGrpc.getWatchMethod().getFullMethodName(),
+            SubscriptionGrpc.getSubscribeMethod().getFullMethodName(),
+            KEEP_ALIVE,
+            ElectionGrpc.getObserveMethod().getFullMethodName(),
+            HealthGrpc.getWatchMethod().getFullMethodName(),
+            ReflectionService.METHODS.getFirst(),
+            ReflectionService.METHODS.getLast());
+
+    /**
+     * What observes the calls of all methods.
+     *
+     * @param decorator wraps the handler of each method, given the method's full name
+     * @param auditLog null if there is none
+     */
+    public record Hooks(
+            BiFunction<String, RawHandler, RawHandler> decorator,
+            @Nullable AuditLog auditLog) {}
+
+    /**
+     * What identifies callers.
+     *
+     * @param rootToken see {@link Authenticator}
+     */
+    public record Tokens(TokenProvider provider, @Nullable String rootToken) {}
+
+    private final ServerConfig config;
+    private final InFlightCalls calls;
+    private final Map<String, RawHandler> handlers;
+
+    /** Health and reflection, which are served on the client ports only, and without the {@link Hooks}. */
+    private final Map<String, RawHandler> standardHandlers;
+
+    private final HealthService health;
+    private final @Nullable HttpHandler gateway;
+
+    /**
+     * @param timer runs the periodic leader and health checks until it shuts down
+     */
+    public ClientServices(
+            ServerConfig config,
+            Node node,
+            Tokens tokens,
+            Metrics metrics,
+            InFlightCalls calls,
+            ScheduledExecutorService timer,
+            Hooks hooks,
+            StandbyRouter standby) {
+        this.config = config;
+        this.calls = calls;
+        RaftStatus raft = node.raft;
+        WritePath writes = node.writes;
+        long memberId = raft.identity().memberId().value();
+        ServerConfig.Requests requests = config.requests();
+        ReadPath reads = node.reads;
+        WatchShards shards = node.watchShards;
+        Registries registries = node.registries;
+        Supplier<AuthView> authView = registries.auth()::view;
+        HeaderWriter headers = new HeaderWriter(raft.identity().clusterId(), memberId, raft::term);
+        RequestObserver observer =
+                new RequestMetrics(metrics, node.counts, config.monitoring().slowApplyThreshold());
+        boolean certAuth = config.client().tls().verification().certAuth();
+        Authenticator authenticator =
+                new Authenticator(registries, raft, reads.barrier(), tokens.provider, certAuth, tokens.rootToken);
+        var passwords = new AuthServer.Passwords(
+                new PasswordHasher(config.client().auth().bcryptCost(), SecureRandom::new), node.threads.passwords);
+        RequestSizeLimit sizeLimit = new RequestSizeLimit(memberId, requests.maxRequestBytes());
+        Duration electionTimeout = config.raft().electionTimeout();
+        Duration maxDelay = config.maxThrottleDelay();
+        LeaseServer leases =
+                new LeaseServer(reads, writes, raft, registries, node.leaseRouter, headers, observer, electionTimeout);
+        LockQueue locks = new LockQueue(reads, writes, shards, authView, leases, sizeLimit);
+        Predicate<String> hasLeader = method -> hasLeader(method, raft, registries.standby());
+        CallInterceptor interceptor =
+                new CallInterceptor(raft::isOrdinaryLearner, hasLeader, metrics::recordClientRequest);
+
+        Duration slowThreshold = config.monitoring().slowRequestThreshold();
+        handlers = new MethodRegistry(interceptor, authenticator, node.retentionLimiter, slowThreshold)
+                .auditTo(hooks.auditLog())
+                .add(new KvServer(reads, writes, raft, authView, headers, observer, sizeLimit, requests.maxTxnOps()))
+                .add(new WatchServer(shards, headers, observer))
+                .add(new SubscriptionServer(
+                        reads, shards, registries, observer, requests.maxRequestBytes(), MinReadRate.DEFAULT))
+                .add(leases)
+                .add(new LockServer(node.store, headers, locks))
+                .add(new ElectionServer(reads, shards, headers, locks))
+                .add(new AuthServer(reads, writes, authView, headers, observer, tokens.provider, passwords, sizeLimit))
+                .add(new MaintenanceServer(node.admin, reads, writes, raft, registries, headers, maxDelay))
+                .add(new ClusterServer(
+                        node.cluster,
+                        registries.members(),
+                        raft,
+                        reads.barrier(),
+                        headers,
+                        config.cluster().reconfig(),
+                        InstantSource.system(),
+                        observer))
+                .add(new WatcherListServer(memberId, node.watchShards::stats, node.threads.scrapes))
+                .add(new UsageServer(
+                        memberId, node.store, node.pool, node.admin.reportedQuotaBytes(), reads.executor(), maxDelay))
+                .add(new HistoryServer(reads, maxDelay))
+                .add(new StandbyServer(standby))
+                .handlers();
+        handlers.replaceAll(new StandbyInterceptor(registries.standby())::intercept);
+        handlers.replaceAll(hooks.decorator());
+        health = new HealthService(raft::isOrdinaryLearner, () -> raft.storageFault() == null);
+        standardHandlers = newStandardHandlers(
+                new MethodRegistry(interceptor, authenticator, node.retentionLimiter, slowThreshold));
+        gateway = config.http().gateway()
+                ? new Gateway(handlers, calls, requests.maxMessageBytes(), node.threads.json, authenticator::isEnabled)
+                : null;
+
+        long periodMillis = electionTimeout.toMillis();
+        var _ = timer.scheduleWithFixedDelay(
+                interceptor::monitorLeader, periodMillis, periodMillis, TimeUnit.MILLISECONDS);
+        var _ = timer.scheduleWithFixedDelay(health::refresh, periodMillis, periodMillis, TimeUnit.MILLISECONDS);
+    }
+
+    /** A stream requires a leader in order not to go stale, which it also does on a standby without its source. */
+    private static boolean hasLeader(String method, RaftStatus raft, StandbyRegistry standby) {
+        if (method.equals(KEEP_ALIVE)) {
+            return raft.canRenewLeases();
+        }
+        return raft.hasLeader() && !(standby.isSourceLost() && LONG_LIVED_METHODS.contains(method));
+    }
+
+    private Map<String, RawHandler> newStandardHandlers(MethodRegistry registry) {
+        registry.add(health);
+        if (config.client().grpc().reflection()) {
+            registry.add(new ReflectionService(descriptors()));
+        }
+        return registry.handlers();
+    }
+
+    /** Returns the methods of all services except reflection. */
+    public static List<MethodDescriptor<?, ?>> methods() {
+        List<MethodDescriptor<?, ?>> methods = new ArrayList<>();
+        descriptors().forEach(service -> methods.addAll(service.getMethods()));
+        return methods;
+    }
+
+    private static List<ServiceDescriptor> descriptors() {
+        return List.of(
+                KVGrpc.getServiceDescriptor(),
+                WatchGrpc.getServiceDescriptor(),
+                LeaseGrpc.getServiceDescriptor(),
+                ClusterGrpc.getServiceDescriptor(),
+                MaintenanceGrpc.getServiceDescriptor(),
+                AuthGrpc.getServiceDescriptor(),
+                ElectionGrpc.getServiceDescriptor(),
+                LockGrpc.getServiceDescriptor(),
+                AdminGrpc.getServiceDescriptor(),
+                SubscriptionGrpc.getServiceDescriptor(),
+                HistoryGrpc.getServiceDescriptor(),
+                HealthGrpc.getServiceDescriptor());
+    }
+
+    /** Returns the JSON gateway, or null if it is disabled. */
+    public @Nullable HttpHandler gateway() {
+        return gateway;
+    }
+
+    InFlightCalls calls() {
+        return calls;
+    }
+
+    void onListening() {
+        health.onListening();
+    }
+
+    void register(WireServer.Builder builder) {
+        builder.observer(calls);
+        handlers.forEach(builder::addMethod);
+        standardHandlers.forEach(builder::addMethod);
+    }
+
+    InProcessChannel newInProcessChannel(EventLoops loops, ResourcePool pool) {
+        return new InProcessChannel(
+                handlers,
+                loops,
+                calls,
+                pool,
+                config.requests().maxMessageBytes(),
+                config.budget().inProcessResponseBytes());
+    }
+}

@@ -1,0 +1,144 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.member;
+
+import static dev.nightjar.wire.testing.Polling.await;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.nightjar.config.ServerConfig;
+import dev.nightjar.node.testing.LogCapture;
+import dev.nightjar.proto.authpb.UserAddOptions;
+import dev.nightjar.proto.etcdserverpb.AlarmRequest;
+import dev.nightjar.proto.etcdserverpb.AlarmType;
+import dev.nightjar.proto.etcdserverpb.AuthGrpc;
+import dev.nightjar.proto.etcdserverpb.AuthRoleAddRequest;
+import dev.nightjar.proto.etcdserverpb.AuthUserAddRequest;
+import dev.nightjar.proto.etcdserverpb.AuthUserGrantRoleRequest;
+import dev.nightjar.proto.etcdserverpb.AuthenticateRequest;
+import dev.nightjar.proto.etcdserverpb.MaintenanceGrpc;
+import io.grpc.Channel;
+import io.grpc.ManagedChannel;
+import io.grpc.netty.NettyChannelBuilder;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Starts a real server with {@code --root-password-file}. */
+@Timeout(120)
+final class RootPasswordTest {
+    @RegisterExtension
+    final LogCapture log = LogCapture.of(RootPassword.class);
+
+    private final Path data;
+    private final Path file;
+
+    RootPasswordTest(@TempDir Path directory) {
+        data = directory.resolve("data");
+        file = directory.resolve("password");
+    }
+
+    private void run(String passwordFile, Consumer<Channel> client) throws Exception {
+        ServerConfig config = ServerConfig.of(Map.of(
+                "data-dir", data.toString(),
+                "listen-peer-urls", "http://127.0.0.1:0",
+                "listen-client-urls", "http://127.0.0.1:0",
+                "advertise-client-urls", "http://127.0.0.1:0",
+                "bcrypt-cost", "4",
+                "root-password-file", passwordFile));
+        try (NightjarServer server = NightjarServer.start(config)) {
+            ManagedChannel channel = NettyChannelBuilder.forAddress(
+                            server.clientAddresses().getFirst())
+                    .usePlaintext()
+                    .build();
+            try {
+                client.accept(channel);
+            } finally {
+                channel.shutdownNow();
+            }
+        }
+    }
+
+    private String write(String content) throws Exception {
+        return Files.writeString(file, content).toString();
+    }
+
+    private static void logIn(Channel channel, String password) {
+        var login = AuthenticateRequest.newBuilder()
+                .setName("root")
+                .setPassword(password)
+                .build();
+        assertThat(AuthGrpc.newBlockingStub(channel).authenticate(login).getToken())
+                .isNotEmpty();
+    }
+
+    @Test
+    void another_password_only_warns_once_authentication_is_enabled() throws Exception {
+        String longest = " " + "ä".repeat(35) + " ";
+        run(write(longest + "\r\n"), channel -> logIn(channel, longest));
+        assertThat(log.messages()).isEmpty();
+        run(write("other"), channel -> {
+            logIn(channel, longest);
+            await().until(() -> !log.messages().isEmpty());
+        });
+        assertThat(log.messages()).singleElement().asString().contains("does not match");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"false, false, false", "false, true, false", "false, true, true", "true, false, true"})
+    void unfinished_setup_is_completed_even_under_nospace(boolean noPassword, boolean role, boolean granted)
+            throws Exception {
+        run("", channel -> {
+            var auth = AuthGrpc.newBlockingStub(channel);
+            var _ = auth.userAdd(AuthUserAddRequest.newBuilder()
+                    .setName("root")
+                    .setPassword("old")
+                    .setOptions(UserAddOptions.newBuilder().setNoPassword(noPassword))
+                    .build());
+            if (role) {
+                var _ = auth.roleAdd(
+                        AuthRoleAddRequest.newBuilder().setName("root").build());
+            }
+            if (granted) {
+                var _ = auth.userGrantRole(AuthUserGrantRoleRequest.newBuilder()
+                        .setUser("root")
+                        .setRole("root")
+                        .build());
+            }
+            var _ = MaintenanceGrpc.newBlockingStub(channel)
+                    .alarm(AlarmRequest.newBuilder()
+                            .setAction(AlarmRequest.AlarmAction.ACTIVATE)
+                            .setAlarm(AlarmType.NOSPACE)
+                            .build());
+        });
+        run(write("n\n"), channel -> logIn(channel, "n"));
+    }
+
+    @Test
+    void unusable_file_fails_before_any_data_is_created() throws Exception {
+        assertRejected("cannot read --root-password-file: no such file: " + file);
+        String invalid = "--root-password-file " + file + " must contain a password of 1 to 72 bytes in UTF-8";
+        for (String content : new String[] {"", "\n", "ä".repeat(36) + "x"}) {
+            Files.writeString(file, content);
+            assertRejected(invalid);
+        }
+        Files.write(file, new byte[] {(byte) 0xff});
+        assertRejected(invalid);
+    }
+
+    private void assertRejected(String message) {
+        assertThatThrownBy(() -> run(file.toString(), _ -> {}))
+                .isInstanceOf(StartupException.class)
+                .hasMessage(message);
+        assertThat(data).doesNotExist();
+    }
+}

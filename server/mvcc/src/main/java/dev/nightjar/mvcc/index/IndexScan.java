@@ -1,0 +1,146 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.mvcc.index;
+
+import dev.nightjar.mvcc.index.InnerNode.TreePath;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Visits the index entries of a key range in order, including those of deleted keys. The scan proceeds in chunks and
+ * resumes by key, so the lock can be released and the index modified between chunks. Not thread-safe.
+ */
+public abstract class IndexScan {
+
+    /** Entries visited per lock acquisition: about 10 microseconds of work, or some hundred in long histories. */
+    public static final int CHUNK_ENTRIES = 512;
+
+    private final KeyIndex index;
+    private final byte @Nullable [] end;
+    private final TreePath path = new TreePath();
+    private final Entry entry = new Entry();
+    private byte @Nullable [] next;
+    private long visitedEntries;
+
+    /** Creates a scan of [from, end); a null {@code end} means no upper bound. */
+    protected IndexScan(KeyIndex index, byte[] from, byte @Nullable [] end) {
+        this.index = index;
+        this.next = end != null && Arrays.compareUnsigned(from, end) >= 0 ? null : from;
+        this.end = end;
+    }
+
+    /** Called for each entry with the read lock held. The entry is valid only during the call. */
+    protected abstract void visit(Entry entry);
+
+    public boolean isDone() {
+        return next == null;
+    }
+
+    public long visitedEntries() {
+        return visitedEntries;
+    }
+
+    /** Visits the next chunk, acquiring the index's read lock for it. */
+    public void lockAndReadChunk() {
+        long stamp = index.lock().readLock();
+        try {
+            readChunk();
+        } finally {
+            index.lock().unlockRead(stamp);
+        }
+    }
+
+    /** Visits the next chunk. The caller holds the index's lock. */
+    public void readChunk() {
+        byte[] from = next;
+        if (from == null) {
+            return;
+        }
+        LeafPages pages = index.pages();
+        int page = path.descend(index.root(), from);
+        int slot = pages.lowerBound(page, from);
+        int remaining = CHUNK_ENTRIES;
+        while (true) {
+            int pageCount = pages.count(page);
+            int pageEnd = end == null ? pageCount : pages.lowerBound(page, end);
+            int count = Math.clamp(pageEnd - slot, 0, remaining);
+            remaining -= count;
+            visitedEntries += count;
+            entry.page = page;
+            for (int stop = slot + count; slot < stop; slot++) {
+                entry.slot = slot;
+                visit(entry);
+            }
+            if (slot < pageEnd) {
+                next = pages.key(page, slot);
+                return;
+            }
+            if (pageEnd < pageCount || !path.advance()) {
+                next = null;
+                return;
+            }
+            page = path.page();
+            slot = 0;
+        }
+    }
+
+    /** Receives one change of a key. */
+    @FunctionalInterface
+    public interface ChangeVisitor {
+        /** Returns false to stop. */
+        boolean visit(long word, long address);
+    }
+
+    /** A reusable view of the entry being visited. Unless stated otherwise, it describes the key's newest change. */
+    public final class Entry {
+
+        private int page;
+        private int slot;
+
+        private Entry() {}
+
+        public byte[] key() {
+            return index.pages().key(page, slot);
+        }
+
+        public long word() {
+            return index.pages().word(page, slot);
+        }
+
+        public long address() {
+            return index.pages().address(page, slot);
+        }
+
+        public long createRevision() {
+            return index.pages().createRevision(page, slot);
+        }
+
+        public int version() {
+            return index.pages().version(page, slot);
+        }
+
+        /** Visits the key's changes with {@code fromRevision <= revision <= toRevision}, oldest first. */
+        public void forEachChange(long fromRevision, long toRevision, ChangeVisitor visitor) {
+            long newest = ChangeWord.revision(word());
+            if (newest < fromRevision) {
+                return;
+            }
+            int list = index.pages().history(page, slot);
+            if (index.history().forEach(list, fromRevision, toRevision, visitor) && newest <= toRevision) {
+                visitor.visit(word(), address());
+            }
+        }
+
+        /** Returns the word of the key's newest change at or below a revision, which may be a tombstone, or 0. */
+        public long wordAt(long revision) {
+            return index.wordAt(page, slot, revision);
+        }
+
+        /** Returns the newest of the key's older changes at or below a revision, or null. */
+        KeyHistory.@Nullable Change olderChangeAt(long revision) {
+            return index.history().floor(index.pages().history(page, slot), revision);
+        }
+    }
+}

@@ -1,0 +1,25 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.mvcc.range;
+
+import java.util.Arrays;
+import java.util.Objects;
+
+/** Parses sets of ranges such as {@code a,c..e,x..\x00}. */
+public final class RangeSets {
+    private RangeSets() {}
+
+    public static KeyRangeSet parse(String text) {
+        return KeyRangeSet.of(
+                Arrays.stream(text.split(",", -1)).map(RangeSets::range).toList());
+    }
+
+    private static KeyRange range(String text) {
+        String[] bounds = text.split("\\.\\.", -1);
+        return Objects.requireNonNull(KeyRange.of(
+                KeyText.bytes(bounds[0]).toByteArray(),
+                KeyText.bytes(bounds.length > 1 ? bounds[1] : "").toByteArray()));
+    }
+}

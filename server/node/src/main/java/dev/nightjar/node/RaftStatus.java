@@ -1,0 +1,107 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.node;
+
+import dev.nightjar.consensus.Consensus;
+import dev.nightjar.consensus.ConsensusStatus;
+import dev.nightjar.node.Watchdog.StorageFault;
+import dev.nightjar.node.datadir.Identity;
+import dev.nightjar.node.maintenance.StateLimit;
+import dev.nightjar.node.membership.MemberLifecycle;
+import dev.nightjar.state.cluster.MemberRegistry;
+import org.jspecify.annotations.Nullable;
+
+/** This member's role in the Raft group, and whether it can fill that role. Thread-safe. */
+public final class RaftStatus {
+    private static final StorageFault OUT_OF_MEMORY =
+            new StorageFault("the data exceeds this member's memory limit", false);
+
+    private final Identity identity;
+    private final Consensus consensus;
+    private final MemberRegistry members;
+    private final MemberLifecycle lifecycle;
+    private final NodeEvents events;
+    private final Watchdog watchdog;
+    private final StateLimit stateLimit;
+
+    RaftStatus(
+            Identity identity,
+            Consensus consensus,
+            MemberRegistry members,
+            MemberLifecycle lifecycle,
+            NodeEvents events,
+            Watchdog watchdog,
+            StateLimit stateLimit) {
+        this.identity = identity;
+        this.consensus = consensus;
+        this.members = members;
+        this.lifecycle = lifecycle;
+        this.events = events;
+        this.watchdog = watchdog;
+        this.stateLimit = stateLimit;
+    }
+
+    public Identity identity() {
+        return identity;
+    }
+
+    public ConsensusStatus status() {
+        return consensus.status();
+    }
+
+    /** Returns the term of the last leadership change; cheaper than {@link #status}. */
+    public long term() {
+        return events.term();
+    }
+
+    /** Returns the term of the last leadership change if that made this member the leader, otherwise 0. */
+    public long leaderTerm() {
+        long term = events.term();
+        return events.isLeader() ? term : 0;
+    }
+
+    /** Returns the number of leader changes, including the first election. */
+    public long leaderChanges() {
+        return events.leaderChanges();
+    }
+
+    /** Returns whether a leader is known and this member is not stalled behind it. */
+    public boolean hasLeader() {
+        return events.leader() != null && !watchdog.isLeftBehind();
+    }
+
+    /** Returns whether this member is stalled while a quorum continues without it. */
+    public boolean isLeftBehind() {
+        return watchdog.isLeftBehind();
+    }
+
+    /** Returns whether renewals can reach a leader. A stalled member still relays them to a healthy quorum. */
+    public boolean canRenewLeases() {
+        return events.leader() != null || watchdog.isLeftBehind();
+    }
+
+    /** Returns whether this member does not vote, which includes a read replica. */
+    public boolean isLearner() {
+        return lifecycle.isLearner();
+    }
+
+    public boolean isReadReplica() {
+        return members.isReplica(identity.memberId().value());
+    }
+
+    /** Returns whether this member is a learner as in etcd, which rejects most requests, and not a read replica. */
+    public boolean isOrdinaryLearner() {
+        return isLearner() && !isReadReplica();
+    }
+
+    public StateLimit stateLimit() {
+        return stateLimit;
+    }
+
+    /** Returns why this member cannot write, or null if it can. */
+    public @Nullable StorageFault storageFault() {
+        return stateLimit.isOutgrown() ? OUT_OF_MEMORY : watchdog.fault();
+    }
+}

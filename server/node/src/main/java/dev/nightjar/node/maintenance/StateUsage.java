@@ -1,0 +1,67 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.node.maintenance;
+
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.state.ApiError;
+import dev.nightjar.wire.memory.Resource;
+
+/**
+ * The size of one part of the replicated state, compared with a limit.
+ *
+ * @param resource the heap for leases, leased keys and long keys; off-heap memory for the key index
+ * @param member the member whose memory sets the limit
+ */
+public record StateUsage(Resource resource, long bytes, long limitBytes, MemberId member) {
+    /** This fraction (1/n) of the heap's limit is kept for root. That of the index is for new revisions of existing keys. */
+    static final int RESERVE_DIVISOR = 16;
+
+    /** Writes stop short of a limit by up to their own size, so one counts as reached within this fraction (1/n). */
+    private static final int MARGIN_DIVISOR = 256;
+
+    /** Machines of one type differ in their memory by less than this fraction (1/n). */
+    private static final int TOLERANCE_DIVISOR = 64;
+
+    /** Returns whether it is time to warn; the shipped alert has the same threshold. */
+    boolean isHigh() {
+        return bytes > limitBytes / 5 * 4;
+    }
+
+    /** Members differ a little, so one with the memory of the voters may be slightly above the limit. */
+    boolean isExceeded() {
+        return bytes - limitBytes > limitBytes / RESERVE_DIVISOR;
+    }
+
+    boolean isScarce() {
+        return bytes > limitBytes / 10 * 9;
+    }
+
+    /** Returns whether only the reserve is left. */
+    boolean isRejecting() {
+        return bytes > limitBytes - limitBytes / RESERVE_DIVISOR - limitBytes / MARGIN_DIVISOR;
+    }
+
+    boolean isFull() {
+        return bytes > limitBytes - limitBytes / MARGIN_DIVISOR;
+    }
+
+    /** Returns whether this limit would soon stop writes that the current one allows. An equal one never does. */
+    boolean wouldStopWrites(long currentLimitBytes) {
+        return isScarce() && limitBytes < currentLimitBytes - currentLimitBytes / TOLERANCE_DIVISOR;
+    }
+
+    ApiError error() {
+        return resource == Resource.HEAP ? ApiError.NO_MEMORY_FOR_LEASES : ApiError.NO_MEMORY_FOR_KEYS;
+    }
+
+    /** Names the remedy. It has no commas, which separate the columns of {@code endpoint status}. */
+    String describe() {
+        String share = Math.round(100.0 * bytes / limitBytes) + "% of the memory limit of member " + member;
+        return resource == Resource.HEAP
+                ? "nightjar: leases and leased or long keys take " + share + "; remove some or add memory"
+                : "nightjar: the key index takes " + share
+                        + "; compact (see --auto-compaction-retention) or delete keys or add memory";
+    }
+}

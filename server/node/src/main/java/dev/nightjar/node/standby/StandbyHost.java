@@ -1,0 +1,85 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.node.standby;
+
+import dev.nightjar.config.ResourceBudget;
+import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.node.RaftStatus;
+import dev.nightjar.node.WritePath;
+import dev.nightjar.node.datadir.DiskReserve;
+import dev.nightjar.standby.LocalCluster;
+import dev.nightjar.state.apply.CommandType;
+import dev.nightjar.state.apply.Registries;
+import dev.nightjar.state.apply.Result;
+import dev.nightjar.state.snapshot.StateSize;
+import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** The member as a standby sees it. Thread-safe. */
+public record StandbyHost(
+        MvccStore store,
+        Registries registries,
+        RaftStatus raft,
+        WritePath writes,
+        Limits limits,
+        Path directory,
+        String etcdVersion,
+        LongSupplier clock)
+        implements LocalCluster {
+
+    /** A snapshot takes space in the log, as a staged file, and in the store, besides the download. */
+    private static final int SNAPSHOT_COPIES = 3;
+
+    public record Limits(long quotaBytes, ResourceBudget budget, DiskReserve disk) {}
+
+    @Override
+    public long clusterId() {
+        return raft.identity().clusterId();
+    }
+
+    @Override
+    public long leaderTerm() {
+        return raft.leaderTerm() == registries.lessor().leaderTerm() ? raft.leaderTerm() : 0;
+    }
+
+    @Override
+    public CompletableFuture<Result> propose(long term, CommandType type, byte[] body) {
+        CompletableFuture<Result> result = new CompletableFuture<>();
+        writes.submitAsLeader(term, type, body, result::complete);
+        return result;
+    }
+
+    @Override
+    public @Nullable String checkCapacity() {
+        if (!registries.alarms().all().isEmpty()) {
+            return "the standby has an alarm";
+        }
+        if (store.sizeInUseBytes() >= limits.quotaBytes) {
+            return "the standby has reached --quota-backend-bytes";
+        }
+        return limits.disk.isInUse()
+                ? "the standby's disk is full"
+                : raft.stateLimit().errors().isEmpty() ? null : "the standby has reached its memory limit";
+    }
+
+    @Override
+    public @Nullable String checkCapacity(long bytes, StateSize state) {
+        if (bytes >= limits.quotaBytes) {
+            return "it has " + bytes + " bytes, more than --quota-backend-bytes";
+        }
+        if (limits.disk.sampledUsableBytes() / SNAPSHOT_COPIES < bytes) {
+            return "loading it needs " + Math.ceilDiv((SNAPSHOT_COPIES + 1) * bytes, 1 << 20)
+                    + " MiB of free disk space";
+        }
+        return limits.budget.checkImport(state);
+    }
+
+    @Override
+    public long millis() {
+        return clock.getAsLong();
+    }
+}

@@ -1,0 +1,70 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.services;
+
+import dev.nightjar.mvcc.Retention;
+import dev.nightjar.node.maintenance.RetentionLimiter.Registration;
+import dev.nightjar.state.ApiError;
+import dev.nightjar.state.auth.Caller;
+import dev.nightjar.state.auth.RequestPermissions;
+import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.memory.StreamReservation.Admission;
+import io.grpc.Status;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Lets a handler check the caller of its call. Confined to the call's event loop. */
+public interface Authorization {
+
+    /** Starts the handler of an authorized call. */
+    @FunctionalInterface
+    interface Handler {
+        RawCall.Listener start(RawCall call, Authorization authorization);
+    }
+
+    /** A permission that a request needs in addition to the {@link AccessPolicy} of its method. */
+    @FunctionalInterface
+    interface Check {
+        Check NONE = permissions -> null;
+
+        /** Returns null if the request is permitted. */
+        @Nullable
+        ApiError apply(RequestPermissions permissions);
+    }
+
+    /** Authenticates the caller again, then applies the method's policy and the check; null if all pass. */
+    @Nullable
+    ApiError check(Check check);
+
+    /** Returns the caller as of the last {@link #check}. */
+    Caller caller();
+
+    /** Returns the {@link #caller} for a proposal, which also names the author if there is no user. */
+    Caller writer();
+
+    /** Holds the caller to account for what a read retains, until the result is closed; see {@code RetentionLimiter}. */
+    Registration limitRetention(Supplier<Retention> retention, Runnable onEvicted);
+
+    /**
+     * Requests redelivery of the current message after a read barrier, because this member may not have applied a
+     * permission yet. The handler must not have acted on the message.
+     *
+     * @param needsQuorum whether the call fails if the barrier does
+     * @return false if the denial is final
+     */
+    boolean retryAfterBarrier(boolean needsQuorum);
+
+    /** Reports a final denial to the audit log. Needed only if the denial does not become the status of the call. */
+    default void onDenied(ApiError error) {}
+
+    /**
+     * Asks for long-lived memory, which the handler then adds to the call's {@code StreamReservation}. After {@link
+     * Admission#WAITING} the current message is delivered again, so the handler must not have acted on it.
+     */
+    Admission admitWatcher(long bytes);
+
+    /** Returns the status that the method reports for an error of {@link #check}. */
+    Status status(ApiError error);
+}

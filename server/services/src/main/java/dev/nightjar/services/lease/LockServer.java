@@ -1,0 +1,66 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.services.lease;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.RangeQuery;
+import dev.nightjar.proto.etcdserverpb.ResponseHeader;
+import dev.nightjar.proto.v3lockpb.LockGrpc;
+import dev.nightjar.proto.v3lockpb.LockRequest;
+import dev.nightjar.proto.v3lockpb.LockResponse;
+import dev.nightjar.proto.v3lockpb.UnlockRequest;
+import dev.nightjar.proto.v3lockpb.UnlockResponse;
+import dev.nightjar.services.AccessPolicy;
+import dev.nightjar.services.HeaderWriter;
+import dev.nightjar.services.MethodRegistry;
+import dev.nightjar.services.UnaryCall;
+
+/** The Lock service, for clients without a locking library. See {@link LockQueue}. */
+public final class LockServer implements MethodRegistry.Service {
+
+    private final MvccStore store;
+    private final HeaderWriter headers;
+    private final LockQueue queue;
+
+    public LockServer(MvccStore store, HeaderWriter headers, LockQueue queue) {
+        this.store = store;
+        this.headers = headers;
+        this.queue = queue;
+    }
+
+    @Override
+    public void register(MethodRegistry registry) {
+        registry.unary(LockGrpc.getLockMethod(), AccessPolicy.LOCK_WITH_LEASE, this::lock);
+        registry.unary(LockGrpc.getUnlockMethod(), AccessPolicy.LOCK, this::unlock);
+    }
+
+    private void lock(UnaryCall call, LockRequest request) {
+        queue.acquire(call, request.getName(), request.getLease(), ByteString.EMPTY, (entry, _) -> {
+            if (store.range(RangeQuery.of(entry.key().toByteArray()).withCountOnly())
+                            .count()
+                    == 0) {
+                LockQueue.fail(call, "mutex: session is expired");
+            } else {
+                call.respond(LockResponse.newBuilder()
+                        .setHeader(header())
+                        .setKey(entry.key())
+                        .build());
+            }
+        });
+    }
+
+    private void unlock(UnaryCall call, UnlockRequest request) {
+        queue.delete(
+                call,
+                request.getKey(),
+                _ -> call.respond(
+                        UnlockResponse.newBuilder().setHeader(header()).build()));
+    }
+
+    private ResponseHeader header() {
+        return headers.message(store.publishedRevision());
+    }
+}

@@ -1,0 +1,56 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.services;
+
+import dev.nightjar.mvcc.Retention;
+import dev.nightjar.node.maintenance.RetentionLimiter;
+import dev.nightjar.node.maintenance.RetentionLimiter.Registration;
+import dev.nightjar.state.ApiError;
+import dev.nightjar.state.auth.Caller;
+import dev.nightjar.wire.memory.StreamReservation.Admission;
+import io.grpc.Status;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** The authorization of a call while authentication is disabled. */
+public enum NoAuth implements Authorization {
+    INSTANCE;
+
+    @Override
+    public @Nullable ApiError check(Check check) {
+        return null;
+    }
+
+    @Override
+    public Caller writer() {
+        return caller();
+    }
+
+    @Override
+    public Caller caller() {
+        return Caller.ANONYMOUS;
+    }
+
+    @Override
+    public boolean retryAfterBarrier(boolean needsQuorum) {
+        return false;
+    }
+
+    @Override
+    public Registration limitRetention(Supplier<Retention> retention, Runnable onEvicted) {
+        return new RetentionLimiter()
+                .register(Runnable::run, () -> new RetentionLimiter.Client("test", "", "test"), retention, onEvicted);
+    }
+
+    @Override
+    public Admission admitWatcher(long bytes) {
+        return Admission.GRANTED;
+    }
+
+    @Override
+    public Status status(ApiError error) {
+        return Statuses.status(error);
+    }
+}

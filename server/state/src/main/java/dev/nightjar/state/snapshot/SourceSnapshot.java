@@ -1,0 +1,167 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.state.snapshot;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.mvcc.EtcdRecord.RevisionKey;
+import dev.nightjar.mvcc.KvView;
+import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.RangeQuery;
+import dev.nightjar.proto.mvccpb.KeyValue;
+import dev.nightjar.state.auth.AuthSnapshot;
+import dev.nightjar.state.bbolt.Database;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** A snapshot of a standby's source, which the leader examines before any of it enters the log. Not thread-safe. */
+public final class SourceSnapshot {
+
+    /** For a snapshot that a leader has accepted, because members must agree whatever their own version is. */
+    static final String ANY_VERSION = "999.0";
+
+    /** Bounds the memory of a comparison. Only a compaction in progress leaves old changes of so many keys. */
+    private static final int MAX_DIFFERING_KEYS = 100_000;
+
+    private final MemorySegment database;
+    private final long compactedRevision;
+
+    /**
+     * @param file a database with its checksum; must stay mapped
+     * @param maxVersion the newest supported etcd version
+     * @throws IOException if the file is damaged or too new
+     */
+    public SourceSnapshot(MemorySegment file, String maxVersion) throws IOException {
+        database = SnapshotFile.verifyChecksum(file);
+        compactedRevision =
+                StoreRestore.from(Database.open(database), maxVersion).compactedRevision();
+    }
+
+    /** Returns the compacted revision, or -1. */
+    public long compactedRevision() {
+        return compactedRevision;
+    }
+
+    public AuthSnapshot auth() throws IOException {
+        return StoreRestore.readAuth(Database.open(database));
+    }
+
+    public StateSize stateSize() throws IOException {
+        return StateSize.estimate(Database.open(database));
+    }
+
+    /**
+     * What the changes in a snapshot show.
+     *
+     * @param bytes the size of the keys and values
+     * @param conflict why it cannot be a later state of the standby's data; null if it can
+     */
+    public record Content(long bytes, @Nullable String conflict) {}
+
+    /**
+     * Reads everything that a restore would, and compares it with the standby's newest revision: what the source has not
+     * changed since then must be equal, and what it has changed must continue the standby's version of the key.
+     *
+     * @param store must not change meanwhile; null if the standby has no data yet
+     * @throws IOException if a restore would fail
+     */
+    public Content examine(@Nullable MvccStore store) throws IOException {
+        Database source = Database.open(database);
+        Comparison comparison = new Comparison(store);
+        StampBucket.Reader stamps = new StampBucket.Reader(source);
+        source.read(Buckets.KEY, (key, value) -> {
+            RevisionKey revision = RevisionKey.parse(key);
+            var _ = stamps.find(revision.revision());
+            comparison.add(revision, StoreRestore.readChange(revision, value), value.byteSize());
+        });
+        source.read(Buckets.LEASE, (_, value) -> StoredLease.parse(Buckets.copyValue(Buckets.LEASE, value)));
+        var _ = auth();
+        return new Content(comparison.bytes, comparison.conflict());
+    }
+
+    private final class Comparison {
+
+        private final @Nullable MvccStore store;
+        private final long ownRevision;
+
+        /** The keys whose last change so far differs. A later one may have replaced it and not be compacted yet. */
+        private final Set<ByteString> differing = new HashSet<>();
+
+        private long revision = Math.max(1, compactedRevision);
+        private long bytes;
+        private @Nullable String conflict;
+
+        Comparison(@Nullable MvccStore store) {
+            this.store = store;
+            ownRevision = store == null ? 0 : store.publishedRevision();
+        }
+
+        /** @param change null for the revision to which a restore has skipped */
+        void add(RevisionKey key, @Nullable KeyValue change, long size) throws IOException {
+            revision = Math.max(revision, key.revision());
+            bytes += size;
+            if (store == null || conflict != null) {
+                return;
+            }
+            if (change == null) {
+                conflict = key.revision() > ownRevision ? "it was restored to revision " + key.revision() : null;
+            } else if (key.revision() <= ownRevision) {
+                if (own(store, change, own -> key.tombstone() ? own == null : isEqual(own, change))) {
+                    differing.remove(change.getKey());
+                } else if (own(store, change, own -> own != null && own.modRevision() < key.revision())) {
+                    conflict = describe(change.getKey());
+                } else if (differing.add(change.getKey()) && differing.size() > MAX_DIFFERING_KEYS) {
+                    throw new IOException(
+                            "too many keys differ from the standby's; the source is compacting, or was replaced");
+                }
+            } else if (!key.tombstone()
+                    && change.getCreateRevision() <= ownRevision
+                    && !own(store, change, own -> isEarlier(own, change))) {
+                conflict = describe(change.getKey());
+            }
+        }
+
+        private boolean own(MvccStore standby, KeyValue change, Predicate<@Nullable KvView> test) {
+            return standby.range(
+                    RangeQuery.of(change.getKey().toByteArray()),
+                    result -> test.test(
+                            result.kvs().isEmpty() ? null : result.kvs().getFirst()));
+        }
+
+        private static boolean isEqual(@Nullable KvView own, KeyValue change) {
+            return own != null
+                    && own.modRevision() == change.getModRevision()
+                    && own.createRevision() == change.getCreateRevision()
+                    && own.version() == change.getVersion()
+                    && own.lease() == change.getLease()
+                    && own.value().equals(change.getValue().asReadOnlyByteBuffer());
+        }
+
+        private static boolean isEarlier(@Nullable KvView own, KeyValue change) {
+            return own != null
+                    && own.createRevision() == change.getCreateRevision()
+                    && own.version() < change.getVersion();
+        }
+
+        private String describe(ByteString key) {
+            return "its key \"" + key.substring(0, Math.min(key.size(), 200)).toStringUtf8()
+                    + "\" has another history up to revision " + ownRevision;
+        }
+
+        @Nullable
+        String conflict() {
+            if (conflict != null || store == null) {
+                return conflict;
+            }
+            if (revision < ownRevision || compactedRevision < store.compactedRevision()) {
+                return "it has gone back to revision " + revision + ", compacted at " + compactedRevision;
+            }
+            return differing.isEmpty() ? null : describe(differing.iterator().next());
+        }
+    }
+}

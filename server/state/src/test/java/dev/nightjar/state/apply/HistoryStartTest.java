@@ -1,0 +1,89 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.state.apply;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.fs.FileSystem;
+import dev.nightjar.mvcc.HistoryDigest;
+import dev.nightjar.mvcc.stamp.RevisionClock;
+import dev.nightjar.proto.etcdserverpb.PutRequest;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Tests what the first entry of this release does to a store, and that the store keeps it. */
+final class HistoryStartTest {
+    private static final long NOW = Instant.parse("2027-01-01T00:00:00Z").toEpochMilli();
+    private static final int OLD_FORMAT = 3;
+    private static final int FORMAT = 4;
+
+    @TempDir
+    Path directory;
+
+    private TestStateMachine open(String name) throws IOException {
+        return new TestStateMachine(FileSystem.real(), directory.resolve(name));
+    }
+
+    private static void put(TestStateMachine machine, int format, long millis) {
+        var request = PutRequest.newBuilder().setKey(ByteString.copyFromUtf8("key" + machine.index()));
+        machine.applyTimed(format, millis, CommandType.PUT, request.build().toByteArray());
+    }
+
+    @Test
+    void entries_of_the_previous_release_do_not_start_the_digest() throws IOException {
+        try (TestStateMachine machine = open("member")) {
+            put(machine, OLD_FORMAT, NOW);
+            assertThat(machine.store.currentDigest()).isEqualTo(HistoryDigest.NONE);
+
+            put(machine, FORMAT, NOW);
+            assertThat(machine.store.currentDigest()).isNotEqualTo(HistoryDigest.NONE);
+        }
+    }
+
+    @Test
+    void digest_does_not_depend_on_batches_restarts_or_snapshots() throws IOException {
+        try (TestStateMachine batched = open("batched");
+                TestStateMachine installed = open("installed")) {
+            for (int run = 0; run < 3; run++) {
+                try (TestStateMachine restarted = open("restarted")) {
+                    for (int i = 0; i < 50; i++) {
+                        put(batched, FORMAT, NOW);
+                        put(restarted, FORMAT, NOW);
+                        restarted.commit();
+                    }
+                    installed.install(restarted.save(directory.resolve("snapshot" + run)));
+                }
+                batched.commit();
+
+                assertThat(installed.store.published()).isEqualTo(batched.store.published());
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void deferred_raise_happens_once_whatever_the_clock_says(boolean rightClock) throws IOException {
+        long raised = rightClock ? RevisionClock.at(NOW) : 2_000_000_000;
+        try (TestStateMachine machine = open("member")) {
+            InitialState.deferRaise(machine.store, RevisionClock.INITIAL);
+            machine.commit();
+            put(machine, FORMAT, rightClock ? NOW : 1);
+            machine.commit();
+        }
+        try (TestStateMachine machine = open("member")) {
+            put(machine, FORMAT, NOW + 1000);
+            machine.commit();
+
+            assertThat(machine.store.compactedRevision()).isEqualTo(raised);
+            assertThat(machine.store.publishedRevision()).isEqualTo(raised + 2);
+        }
+    }
+}

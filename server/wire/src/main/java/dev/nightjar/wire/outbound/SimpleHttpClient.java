@@ -1,0 +1,121 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.wire.outbound;
+
+import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.TlsHandlers;
+import dev.nightjar.wire.outbound.Connector.Resolver;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFutureListener;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.SimpleChannelInboundHandler;
+import io.netty.handler.codec.http.DefaultFullHttpRequest;
+import io.netty.handler.codec.http.FullHttpResponse;
+import io.netty.handler.codec.http.HttpClientCodec;
+import io.netty.handler.codec.http.HttpHeaderNames;
+import io.netty.handler.codec.http.HttpHeaderValues;
+import io.netty.handler.codec.http.HttpHeaders;
+import io.netty.handler.codec.http.HttpMethod;
+import io.netty.handler.codec.http.HttpObjectAggregator;
+import io.netty.handler.codec.http.HttpVersion;
+import io.netty.handler.ssl.SslContext;
+import io.netty.util.concurrent.Future;
+import java.io.IOException;
+import java.net.SocketAddress;
+import java.nio.charset.StandardCharsets;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+
+/** A minimal HTTP/1.1 client for requests without a body, with one connection per request. Thread-safe. */
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
+public final class SimpleHttpClient {
+    private final EventLoops loops;
+    private final Resolver resolver;
+    private final int maxBodyBytes;
+
+    /** A complete response, with the body decoded as UTF-8. */
+    public record Response(int status, HttpHeaders headers, String body) {}
+
+    /**
+     * @param dnsExecutor runs blocking DNS lookups
+     * @param maxBodyBytes the maximum size of a response body
+     */
+    public SimpleHttpClient(EventLoops loops, Executor dnsExecutor, int maxBodyBytes) {
+        this.loops = loops;
+        this.resolver = new Resolver(dnsExecutor);
+        this.maxBodyBytes = maxBodyBytes;
+    }
+
+    /**
+     * Sends a GET request. There is no timeout; completing the returned future closes the connection.
+     *
+     * @param address may be unresolved
+     * @param tls null for plaintext
+     * @param path starts with a slash
+     */
+    public CompletableFuture<Response> get(SocketAddress address, @Nullable SslContext tls, String path) {
+        return send(HttpMethod.GET, address, tls, path);
+    }
+
+    /** Like {@link #get}, with any method. */
+    public CompletableFuture<Response> send(
+            HttpMethod method, SocketAddress address, @Nullable SslContext tls, String path) {
+        var destination = new Connector.Destination(address, 0, null);
+        String host = destination.host();
+        int port = destination.port();
+        var request = new DefaultFullHttpRequest(HttpVersion.HTTP_1_1, method, path, Unpooled.EMPTY_BUFFER);
+        request.headers()
+                .set(HttpHeaderNames.HOST, (host.indexOf(':') < 0 ? host : "[" + host + "]") + ":" + port)
+                .set(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE);
+        var result = new CompletableFuture<Response>();
+        Future<Channel> connectFuture =
+                Connector.connect(loops, loops.all().getFirst(), resolver, destination, connected -> {
+                    if (!connected.isSuccess()) {
+                        result.completeExceptionally(connected.cause());
+                        return;
+                    }
+                    Channel channel = connected.getNow();
+                    channel.pipeline()
+                            .addLast(
+                                    new HttpClientCodec(),
+                                    new HttpObjectAggregator(maxBodyBytes),
+                                    new ResponseHandler(result));
+                    if (tls != null) {
+                        channel.pipeline().addFirst(TlsHandlers.forClient(tls, channel.alloc(), host, port));
+                    }
+                    channel.writeAndFlush(request).addListener(ChannelFutureListener.FIRE_EXCEPTION_ON_FAILURE);
+                });
+        result.whenComplete((_, _) -> Connector.abort(connectFuture));
+        return result;
+    }
+
+    private static final class ResponseHandler extends SimpleChannelInboundHandler<FullHttpResponse> {
+        private final CompletableFuture<Response> result;
+
+        ResponseHandler(CompletableFuture<Response> result) {
+            this.result = result;
+        }
+
+        @Override
+        protected void channelRead0(ChannelHandlerContext ctx, FullHttpResponse response) {
+            result.complete(new Response(
+                    response.status().code(),
+                    response.headers(),
+                    response.content().toString(StandardCharsets.UTF_8)));
+        }
+
+        @Override
+        public void channelInactive(ChannelHandlerContext ctx) {
+            result.completeExceptionally(new IOException("the connection was closed without a response"));
+        }
+
+        @Override
+        public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+            result.completeExceptionally(cause);
+        }
+    }
+}

@@ -1,0 +1,3 @@
+module nightjar/integration/x509
+
+go 1.26.0

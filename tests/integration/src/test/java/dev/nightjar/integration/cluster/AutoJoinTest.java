@@ -1,0 +1,482 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.integration.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.nightjar.base.ThreadTracker;
+import dev.nightjar.config.ConfigException;
+import dev.nightjar.config.ServerConfig;
+import dev.nightjar.integration.driver.Accounts;
+import dev.nightjar.integration.driver.ApiClient;
+import dev.nightjar.integration.driver.Await;
+import dev.nightjar.integration.driver.CertificateFiles;
+import dev.nightjar.integration.driver.Ports;
+import dev.nightjar.integration.driver.ServerHttp;
+import dev.nightjar.integration.fault.injection.Operator;
+import dev.nightjar.member.NightjarServer;
+import dev.nightjar.member.StartupException;
+import dev.nightjar.proto.etcdserverpb.Member;
+import dev.nightjar.proto.etcdserverpb.MemberListRequest;
+import dev.nightjar.proto.etcdserverpb.MemberRemoveRequest;
+import dev.nightjar.proto.etcdserverpb.RangeRequest;
+import dev.nightjar.proto.etcdserverpb.RangeResponse;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests {@code --initial-cluster-state=auto} on servers in this JVM. {@code AutoJoinRoundsTest} kills them under load. */
+@Timeout(180)
+class AutoJoinTest {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    @TempDir
+    Path directory;
+
+    private final List<Host> hosts = new ArrayList<>();
+    private final Map<String, String> commonFlags = new HashMap<>(
+            Map.of("initial-cluster-state", "auto", "bcrypt-cost", "4", "strict-reconfig-check", "false"));
+    private final Host a = new Host("a");
+    private final Host b = new Host("b");
+    private final Host c = new Host("c");
+    private List<Host> initial = List.of(a, b, c);
+    private String scheme = "http";
+
+    @AfterEach
+    void stop() {
+        hosts.forEach(Host::kill);
+    }
+
+    @Test
+    void cluster_forms_only_when_all_initial_members_are_reachable_and_agree() {
+        a.start();
+        b.start();
+        a.awaitReason("c is unreachable");
+        b.awaitReason("c is unreachable");
+        assertThat(a.get("/livez")).isEqualTo("ok\n");
+        assertThat(a.get("/metrics")).contains("etcd_server_has_leader 0");
+
+        c.start("initial-cluster-token", "other");
+        a.awaitReason("c is empty, but has another --name, --initial-cluster or --initial-cluster-token");
+
+        c.kill();
+        c.start();
+        assertThat(b.voters()).containsExactly("a", "b", "c");
+        assertThat(a.voters()).containsExactly("a", "b", "c");
+    }
+
+    @Test
+    void new_cluster_serves_no_client_before_it_can_lose_a_member() {
+        a.start();
+        b.start();
+        c.start("read-replica", "true");
+        a.awaitReason("the member does not serve clients yet");
+        Await.until(
+                "b as a voter",
+                TIMEOUT,
+                () -> b.get("/readyz").contains("does not serve clients yet")
+                        && b.get("/readyz/non_learner").equals("ok\n"));
+        a.kill();
+        a.start();
+        a.awaitReason("the member does not serve clients yet");
+        assertThat(b.started).isNotDone();
+
+        new Host("d").start();
+
+        assertThat(a.voters()).containsExactly("a", "b", "d");
+    }
+
+    @Test
+    void empty_member_replaces_its_entry_once_the_others_have_a_quorum_even_at_the_limit_of_learners() {
+        startAll(a, b, c);
+        var _ = a.call(api -> Operator.add(api, new Host("absent").peerUrl(), true));
+        Host added = new Host("added");
+        added.start();
+        added.awaitReason("too many learner members");
+        a.put("key");
+        String oldId = a.server().memberId();
+        b.kill();
+        a.wipe();
+        a.start();
+        a.awaitReason("c has data but no quorum");
+
+        b.start();
+
+        assertThat(a.server().memberId()).isNotEqualTo(oldId);
+        assertThat(a.voters()).containsExactly("a", "b", "c");
+        assertThat(a.keys()).containsExactly("key");
+    }
+
+    @Test
+    void two_empty_members_of_three_wait_until_the_third_is_forced_to_continue() {
+        startAll(a, b, c);
+        c.put("key");
+        a.wipe();
+        b.wipe();
+        a.start();
+        b.start();
+        a.awaitReason("reachable and empty: c has data but no quorum");
+        b.awaitReason("reachable and empty: c has data but no quorum");
+        a.kill();
+        a.start("force-new-cluster", "true");
+        assertThatThrownBy(a::server).hasMessageContaining("--force-new-cluster needs a member with data");
+
+        a.start();
+        c.kill();
+        c.start("force-new-cluster", "true");
+
+        assertThat(a.keys()).containsExactly("key");
+        assertThat(b.voters()).containsExactly("a", "b", "c");
+    }
+
+    @Test
+    void member_is_replaced_only_by_the_process_at_its_address() {
+        startAll(a, b, c);
+        String id = c.server().memberId();
+        Host twin = new Host("c");
+        twin.start("initial-advertise-peer-urls", c.peerUrl());
+        twin.awaitReason("is still running");
+
+        c.kill();
+        twin.awaitReason(c.peerUrl() + " is unreachable");
+
+        twin.kill();
+        twin.start("initial-cluster", list(List.of(a, b, twin)));
+        twin.awaitReason("has other peer URLs");
+
+        c.start();
+        assertThat(c.server().memberId()).isEqualTo(id);
+
+        twin.kill();
+        c.wipe();
+        c.start("read-replica", "true");
+        c.awaitReason("has another role");
+        c.kill();
+        c.start("initial-cluster-token", "other");
+        c.awaitReason("it has another --initial-cluster-token");
+        twin.start("initial-advertise-peer-urls", c.peerUrl());
+        twin.awaitReason("it finds another process");
+        assertThat(a.voters()).containsExactly("a", "b", "c");
+    }
+
+    @Test
+    void new_members_join_and_a_removed_one_keeps_its_old_data_when_it_joins_again() {
+        initial = List.of(a);
+        Path audit = directory.resolve("audit.log");
+        a.start("audit-log", audit.toString());
+        a.put("key");
+        startAll(b, c);
+        long id = Long.parseUnsignedLong(c.server().memberId(), 16);
+        a.kill();
+        assertThat(audit).content().contains("MemberAdd", b.peerUrl(), c.peerUrl());
+        a.start();
+        var _ = a.call(api -> api.cluster()
+                .memberRemove(MemberRemoveRequest.newBuilder().setID(id).build()));
+        c.kill();
+
+        c.start("wal-dir", directory.resolve("wal").toString());
+        assertThatThrownBy(c::server).hasMessageContaining("cannot be moved aside");
+        c.start();
+
+        assertThat(c.keys()).containsExactly("key");
+        assertThat(c.voters()).containsExactly("a", "b", "c");
+        assertThat(c.dataDir().resolve("member.removed/format")).content().contains(Long.toHexString(id));
+    }
+
+    @Test
+    void member_of_another_cluster_keeps_its_data() {
+        initial = List.of(b);
+        b.start();
+        b.put("of b");
+        b.kill();
+        initial = List.of(a);
+        startAll(a);
+
+        b.start();
+
+        assertThat(b.keys()).containsExactly("of b");
+    }
+
+    @Test
+    void voter_keeps_its_data_if_the_cluster_was_bootstrapped_again_without_it() {
+        initial = List.of(a);
+        startAll(a, b);
+        b.kill();
+        a.wipe();
+        startAll(a);
+
+        b.start();
+
+        assertThatThrownBy(b::server).hasMessageContaining("may hold the only copy");
+        assertThat(b.dataDir().resolve("member/format")).exists();
+    }
+
+    @Test
+    void first_member_does_not_bootstrap_if_another_process_has_its_address() {
+        initial = List.of(a);
+        a.start("initial-cluster", list(List.of(a, b)));
+        a.awaitReason("b is unreachable");
+        Host twin = new Host("a");
+
+        twin.start("initial-advertise-peer-urls", a.peerUrl());
+
+        twin.awaitReason("another process has this member's peer URL");
+    }
+
+    @Test
+    void root_password_needs_peer_certificates() throws IOException {
+        a.start(
+                "root-password-file",
+                Files.writeString(directory.resolve("password"), "secret").toString());
+
+        assertThatThrownBy(a::server).hasMessageContaining("needs peer certificates");
+    }
+
+    @Test
+    void member_with_part_of_its_files_is_not_empty() throws IOException {
+        initial = List.of(a);
+        startAll(a);
+        a.kill();
+        Files.delete(a.dataDir().resolve("member/format"));
+
+        a.start("initial-cluster", list(List.of(a, b)));
+
+        assertThatThrownBy(a::server).hasMessageContaining("is incomplete");
+    }
+
+    @Test
+    void cluster_without_peer_certificates_admits_nobody_if_it_lacks_the_flag_or_has_authentication() {
+        initial = List.of(a);
+        a.start("initial-cluster-state", "new");
+        b.start();
+        b.awaitReason("joining needs a peer certificate");
+        b.kill();
+        a.call(Accounts::enable).close();
+        a.kill();
+
+        a.start();
+        b.start();
+
+        b.awaitReason("joining needs a peer certificate");
+    }
+
+    @Test
+    void peer_certificate_admits_a_member_to_a_cluster_with_authentication() throws IOException {
+        var trusted = new CertificateFiles(Files.createDirectory(directory.resolve("trusted")));
+        var other = new CertificateFiles(Files.createDirectory(directory.resolve("other")));
+        scheme = "https";
+        initial = List.of(a);
+        commonFlags.put("peer-cert-file", trusted.certificate("peer").toString());
+        commonFlags.put("peer-key-file", trusted.key("peer").toString());
+        commonFlags.put("peer-trusted-ca-file", trusted.authority().toString());
+        a.start("initial-cluster-state", "new");
+        a.call(Accounts::enable).close();
+
+        c.start(
+                "peer-cert-file",
+                other.certificate("peer").toString(),
+                "peer-key-file",
+                other.key("peer").toString());
+        b.start();
+
+        c.awaitReason("a is unreachable");
+        assertThat(b.server().members()).extracting(Member::getName).containsExactlyInAnyOrder("a", "b");
+    }
+
+    @Test
+    @Tag("backup")
+    void cluster_restores_itself_each_time_that_all_voters_are_lost_and_its_replica_follows() throws Exception {
+        commonFlags.put(
+                "backup-url",
+                Files.createDirectory(directory.resolve("archive")).toUri().toString());
+        commonFlags.put("backup-interval", "100ms");
+        commonFlags.put("backup-restore", "if-exists");
+        Host replica = new Host("replica");
+        String[] replicaFlags = {"read-replica", "true", "backup-restore", "never"};
+        replica.start(replicaFlags);
+        startAll(a, b, c);
+        assertThat(replica.keys()).isEmpty();
+        List<String> keys = new ArrayList<>();
+        for (String key : List.of("first", "second")) {
+            a.wipe(); // another member uploads, and this one must join instead of restoring
+            a.start();
+            a.put(key);
+            keys.add(key);
+            long revision = a.revision();
+            Await.until("the backup", TIMEOUT, () -> b.metric("nightjar_backup_revision") >= revision);
+            initial.forEach(
+                    host -> assertThat(host.metric("nightjar_backup_forked")).isZero());
+            initial.forEach(Host::wipe);
+
+            startAll(a, b, c);
+
+            assertThat(c.keys()).isEqualTo(keys);
+            assertThat(c.revision()).isGreaterThan(revision);
+            assertThat(replica.server().stopped().get()).hasMessageContaining("continues without this member");
+            replica.kill();
+            replica.start(replicaFlags);
+            assertThat(replica.keys()).isEqualTo(keys);
+            assertThat(replica.voters()).containsExactly("a", "b", "c");
+        }
+    }
+
+    private static void startAll(Host... members) {
+        List.of(members).forEach(Host::start);
+        List.of(members).forEach(host -> assertThat(host.server().failure()).isNull());
+    }
+
+    private static String list(List<Host> members) {
+        return members.stream().map(host -> host.name + "=" + host.peerUrl()).collect(Collectors.joining(","));
+    }
+
+    /** The ports and the data directory of a member, which outlast its runs. */
+    private final class Host {
+        private final String name;
+        private final int peerPort = Ports.free();
+        private final String endpoint = "127.0.0.1:" + Ports.free();
+        private final String metricsEndpoint = "127.0.0.1:" + Ports.free();
+        private CompletableFuture<NightjarServer> started = new CompletableFuture<>();
+        private @Nullable Thread starter;
+        private int volume;
+
+        Host(String name) {
+            this.name = name;
+            hosts.add(this);
+        }
+
+        String peerUrl() {
+            return scheme + "://127.0.0.1:" + peerPort;
+        }
+
+        Path dataDir() {
+            return directory.resolve(peerPort + "-" + volume);
+        }
+
+        /** Starts the member in the background, with further flags as pairs of a name and a value. */
+        void start(String... pairs) {
+            Map<String, String> flags = new HashMap<>(commonFlags);
+            flags.put("name", name);
+            flags.put("data-dir", dataDir().toString());
+            flags.put("listen-client-urls", "http://" + endpoint);
+            flags.put("advertise-client-urls", "http://" + endpoint);
+            flags.put("listen-metrics-urls", "http://" + metricsEndpoint);
+            flags.put("listen-peer-urls", peerUrl());
+            flags.put("initial-advertise-peer-urls", peerUrl());
+            flags.put("initial-cluster", list(initial));
+            for (int i = 0; i < pairs.length; i += 2) {
+                flags.put(pairs[i], pairs[i + 1]);
+            }
+            CompletableFuture<NightjarServer> result = new CompletableFuture<>();
+            started = result;
+            starter = Thread.ofPlatform().start(() -> {
+                try {
+                    result.complete(NightjarServer.start(ServerConfig.of(flags)));
+                } catch (ConfigException | StartupException | RuntimeException e) {
+                    result.completeExceptionally(e);
+                }
+            });
+        }
+
+        /** Waits until the member serves clients. */
+        NightjarServer server() {
+            Await.until("the start of " + name, TIMEOUT, started::isDone);
+            return started.join();
+        }
+
+        void kill() {
+            if (starter != null) {
+                starter.interrupt();
+                ThreadTracker.joinUninterruptibly(starter);
+            }
+            if (started.state() == Future.State.SUCCESS) {
+                started.join().abort();
+            }
+        }
+
+        void wipe() {
+            kill();
+            volume++;
+        }
+
+        void awaitReason(String reason) {
+            Await.until(
+                    name + " reporting: " + reason,
+                    TIMEOUT,
+                    () -> started.isDone() || get("/readyz").contains(reason));
+            assertThat(started).isNotDone();
+        }
+
+        String get(String path) {
+            try {
+                return ServerHttp.send(metricsEndpoint, "GET", path, "").body();
+            } catch (UncheckedIOException e) {
+                return e.toString(); // the port is not open yet
+            }
+        }
+
+        double metric(String metric) {
+            return ServerHttp.metricSum(metricsEndpoint, metric);
+        }
+
+        <T> T call(Function<ApiClient, T> call) {
+            var _ = server();
+            try (ApiClient api = new ApiClient(endpoint)) {
+                return call.apply(api);
+            }
+        }
+
+        void put(String key) {
+            var _ = call(api -> api.put(key, ""));
+        }
+
+        private RangeResponse readAll() {
+            return call(api -> api.kv()
+                    .range(RangeRequest.newBuilder()
+                            .setKey(ApiClient.ZERO)
+                            .setRangeEnd(ApiClient.ZERO)
+                            .build()));
+        }
+
+        long revision() {
+            return readAll().getHeader().getRevision();
+        }
+
+        List<String> keys() {
+            return readAll().getKvsList().stream()
+                    .map(kv -> kv.getKey().toStringUtf8())
+                    .toList();
+        }
+
+        List<String> voters() {
+            return call(api -> api.cluster()
+                            .memberList(MemberListRequest.newBuilder()
+                                    .setLinearizable(true)
+                                    .build()))
+                    .getMembersList()
+                    .stream()
+                    .filter(member -> !member.getIsLearner())
+                    .map(Member::getName)
+                    .sorted()
+                    .toList();
+        }
+    }
+}

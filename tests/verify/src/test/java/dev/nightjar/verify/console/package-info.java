@@ -1,9 +1,0 @@
-/*
- * Copyright The Nightjar Authors.
- * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
- */
-/** Tests of the web console in headless Chromium. The scenarios are in {@code tests/verify/clients/console}. */
-@NullMarked
-package dev.nightjar.verify.console;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,9 +1,0 @@
-/*
- * Copyright The Nightjar Authors.
- * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
- */
-/** A standby that follows etcd, and its promotion. Start reading at {@code FollowingTest} or {@code StandbyRoundsTest}. */
-@NullMarked
-package dev.nightjar.verify.standby;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,7 +1,0 @@
-/*
- * Copyright The Nightjar Authors.
- * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
- */
-/** Tests of the filters and output of the log commands. */
-@org.jspecify.annotations.NullMarked
-package dev.nightjar.cli.log;
