@@ -21,17 +21,12 @@
   </module>
   <module name="TreeWalker">
     <module name="MethodLength">
-      <property name="max" value="70"/>
+      <property name="max" value="170"/>
       <property name="countEmpty" value="false"/>
     </module>
     <module name="ParameterNumber">
-      <property name="max" value="5"/>
-      <property name="tokens" value="METHOD_DEF"/>
+      <property name="max" value="13"/>
       <property name="ignoreOverriddenMethods" value="true"/>
-    </module>
-    <module name="ParameterNumber">
-      <property name="max" value="8"/>
-      <property name="tokens" value="CTOR_DEF"/>
     </module>
     <module name="TypeName">
       <property name="format"

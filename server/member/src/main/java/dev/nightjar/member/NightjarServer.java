@@ -71,16 +71,6 @@ public final class NightjarServer implements AutoCloseable {
     private boolean closed;
     private volatile boolean backupIncomplete;
 
-    /** The parts that most servers do without; null or idle if disabled. */
-    record Extras(
-            @Nullable Tracing tracing,
-            @Nullable AuditLog auditLog,
-            @Nullable BackupCoordinator backup,
-            Standby standby) {}
-
-    /** The metrics ports and their health checks, which outlast the client ports. */
-    record Monitoring(WireServer listener, NodeHealth health) {}
-
     NightjarServer(
             ServerConfig config,
             EventLoops loops,
@@ -88,20 +78,24 @@ public final class NightjarServer implements AutoCloseable {
             PeerConnections peerConnections,
             PeerListener peerListener,
             ClientListener clientListener,
-            Monitoring monitoring,
-            Extras extras) {
+            WireServer metricsListener,
+            NodeHealth health,
+            @Nullable Tracing tracing,
+            @Nullable AuditLog auditLog,
+            @Nullable BackupCoordinator backup,
+            Standby standby) {
         this.config = config;
         this.loops = loops;
         this.node = node;
         this.peerConnections = peerConnections;
         this.peerListener = peerListener;
         this.clientListener = clientListener;
-        this.metricsListener = monitoring.listener();
-        this.health = monitoring.health();
-        this.tracing = extras.tracing();
-        this.auditLog = extras.auditLog();
-        this.backup = extras.backup();
-        this.standby = extras.standby();
+        this.metricsListener = metricsListener;
+        this.health = health;
+        this.tracing = tracing;
+        this.auditLog = auditLog;
+        this.backup = backup;
+        this.standby = standby;
     }
 
     /** Starts loading the server's libraries in the background, which speeds up a later {@link #start}. Optional. */
@@ -172,7 +166,7 @@ public final class NightjarServer implements AutoCloseable {
 
     /** Returns the oldest revision that this member can still read; 0 or less before the first compaction. */
     public long compactedRevision() {
-        return node.store.compactedRevision();
+        return node.state.store.compactedRevision();
     }
 
     /** Returns the member ID in hexadecimal. */
@@ -182,7 +176,7 @@ public final class NightjarServer implements AutoCloseable {
 
     /** Returns the members of the cluster, as far as this member has applied their changes. */
     public List<Member> members() {
-        return node.registries.members().all();
+        return node.state.registries.members().all();
     }
 
     /** Returns the current term if this member considers itself the leader, otherwise 0. */
@@ -196,7 +190,7 @@ public final class NightjarServer implements AutoCloseable {
 
     /** Returns the fault injection hooks for tests. */
     public FaultHooks faultHooks() {
-        return new FaultHooks(node.store, node.registries, node.writes, node.watchShards, loops.all());
+        return new FaultHooks(node.state.store, node.state.registries, node.replication.writes, node.state.watchShards, loops.all());
     }
 
     /** Returns a future that completes with the cause when the server cannot continue. It must still be closed. */
@@ -231,7 +225,7 @@ public final class NightjarServer implements AutoCloseable {
                 backupIncomplete =
                         !backup.flush(Objects.requireNonNull(config.backup()).shutdownTimeout());
             }
-            node.tryTransferLeadership();
+            node.membership.tryTransferLeadership();
         });
     }
 
@@ -249,8 +243,8 @@ public final class NightjarServer implements AutoCloseable {
         Runnable[] steps = {
             () -> closed = true,
             health::onClientPortsClosing,
-            node.leaseClock::stop,
-            node::failCompactionWaiters,
+            node.state.leaseClock::stop,
+            node.maintenance::failCompactionWaiters,
             standby::close,
             stopClients,
             () -> supervisor.await(metricsListener.shutdown(Duration.ZERO)),

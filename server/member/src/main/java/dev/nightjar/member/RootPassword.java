@@ -54,10 +54,6 @@ final class RootPassword {
     private final @Nullable String password;
     private final PasswordHasher hasher;
 
-    /** The parts of a running member; {@code stopped} completes with the cause if it fails. */
-    record Member(
-            Supplier<AuthView> auth, WritePath writes, NodeThreads threads, CompletableFuture<Throwable> stopped) {}
-
     private record Step(AuthChange change, Message.Builder request) {}
 
     /** Reads the file, if the flag is set. */
@@ -86,34 +82,38 @@ final class RootPassword {
         return text.toStringUtf8();
     }
 
-    /** Blocks until authentication is enabled on this member, which must have caught up. Does nothing without the flag. */
-    void enableAuth(Member member) throws StartupException {
+    /**
+     * Blocks until authentication is enabled on this member, which must have caught up. Does nothing without the flag.
+     *
+     * @param stopped completes with the cause if the member fails
+     */
+    void enableAuth(Supplier<AuthView> auth, WritePath writes, NodeThreads threads, CompletableFuture<Throwable> stopped) throws StartupException {
         if (password == null) {
             return;
         }
-        if (!member.auth.get().enabled()) {
-            proposeUntilEnabled(member, hasher.hash(password));
+        if (!auth.get().enabled()) {
+            proposeUntilEnabled(auth, writes, threads, stopped, hasher.hash(password));
         }
         var login = AuthenticateRequest.newBuilder()
                 .setName(ROOT)
                 .setPassword(password)
                 .build();
-        hasher.verify(member.threads.passwords, member.auth.get(), login, () -> false, error -> {
+        hasher.verify(threads.passwords, auth.get(), login, () -> false, error -> {
             if (error == ApiError.AUTH_FAILED || error == ApiError.NO_PASSWORD_USER) {
                 LOG.warn("--root-password-file does not match the password of root, which stays unchanged");
             }
         });
     }
 
-    private static void proposeUntilEnabled(Member member, String hash) throws StartupException {
+    private static void proposeUntilEnabled(Supplier<AuthView> auth, WritePath writes, NodeThreads threads, CompletableFuture<Throwable> stopped, String hash) throws StartupException {
         boolean passwordSet = false;
         long delayMillis = 0;
-        AuthView view = member.auth.get();
+        AuthView view = auth.get();
         while (!view.enabled()) {
             Step step = nextStep(view, hash, passwordSet);
-            ApiError error = propose(member, step, delayMillis).errorOrNull();
+            ApiError error = propose(writes, threads, stopped, step, delayMillis).errorOrNull();
             long previousRevision = view.revision();
-            view = member.auth.get();
+            view = auth.get();
             delayMillis = 0;
             if (error == null) {
                 passwordSet |= step.change == AuthChange.USER_ADD || step.change == AuthChange.USER_CHANGE_PASSWORD;
@@ -150,15 +150,15 @@ final class RootPassword {
         return new Step(AuthChange.ENABLE, AuthEnableRequest.newBuilder());
     }
 
-    private static Result propose(Member member, Step step, long delayMillis) throws StartupException {
+    private static Result propose(WritePath writes, NodeThreads threads, CompletableFuture<Throwable> stopped, Step step, long delayMillis) throws StartupException {
         byte[] body = step.change.encode(step.request.build().toByteArray());
         CompletableFuture<Result> result = new CompletableFuture<>();
-        var _ = member.threads.ticker.schedule(
-                () -> member.writes.submit(CommandType.AUTH, body, result::complete),
+        var _ = threads.ticker.schedule(
+                () -> writes.submit(CommandType.AUTH, body, result::complete),
                 delayMillis,
                 TimeUnit.MILLISECONDS);
         try {
-            if (CompletableFuture.anyOf(member.stopped, result).get() instanceof Throwable reason) {
+            if (CompletableFuture.anyOf(stopped, result).get() instanceof Throwable reason) {
                 throw new StartupException("stopped while enabling authentication: " + reason.getMessage(), reason);
             }
             return result.get();

@@ -49,8 +49,8 @@ import dev.nightjar.member.metrics.WatchMetrics;
 import dev.nightjar.member.trace.Tracing;
 import dev.nightjar.node.AutomaticActionObserver;
 import dev.nightjar.node.Node;
-import dev.nightjar.node.Node.Observers;
 import dev.nightjar.node.NodeHealth;
+import dev.nightjar.node.NodeObservers;
 import dev.nightjar.node.NodeSettings;
 import dev.nightjar.node.NodeThreads;
 import dev.nightjar.node.datadir.Identity;
@@ -162,9 +162,8 @@ final class ServerStartup {
         EventLoops peerLoop = loops.newDedicatedLoop("nightjar-peer-loop");
         PeerAddressBook addresses =
                 new PeerAddressBook(bootstrap.members(), config.peer().advertiseUrls());
-        var local = new PeerConnections.Local(
-                bootstrap.identity().clusterId(), bootstrap.identity().memberId(), environment.clock());
-        PeerConnections connections = PeerListener.newConnections(config, local, addresses, peerLoop, metrics);
+        PeerConnections connections = PeerListener.newConnections(
+                config, bootstrap.identity(), environment.clock(), addresses, peerLoop, metrics);
         rollback.push(connections::close);
         Node node = startNode(bootstrap, loops, connections, addresses, tokens);
         BackupCoordinator backup = newBackup(node);
@@ -178,14 +177,14 @@ final class ServerStartup {
         bindMetrics(node);
         InFlightCalls calls = new InFlightCalls(new GrpcMetrics(
                 metrics, ClientServices.methods(), config.monitoring().extensiveMetrics()));
-        NodeHealth health = new NodeHealth(node.raft, node.reads, node.registries, node.commits);
+        NodeHealth health = new NodeHealth(node.raft, node.replication.reads, node.state.registries, node.replication.commits);
         MonitoringHandler monitoring = new MonitoringHandler(health, metrics, node.threads.scrapes);
         WireServer metricsListener = ClientListener.openMetrics(
                 config, loops, node.pool, AccessController.sameOriginOnly(config, new CleanPathHandler(monitoring)));
         rollback.push(metricsListener::stopListening);
         awaitCluster(node, enterCluster(node, loops));
-        addresses.enableConnections(node.identityCheck);
-        enableAuth(node, rootPassword);
+        addresses.enableConnections(node.replication.identityCheck);
+        rootPassword.enableAuth(node.state.registries.auth()::view, node.replication.writes, node.threads, node.stopped());
         startStandby(node, standby);
 
         // Serve clients.
@@ -193,17 +192,17 @@ final class ServerStartup {
         ClientServices services = new ClientServices(
                 config,
                 node,
-                new ClientServices.Tokens(tokens, environment.rootToken()),
+                tokens, environment.rootToken(),
                 metrics,
                 calls,
                 loops.all().getFirst(),
-                new ClientServices.Hooks((method, handler) -> decorate(method, handler, tracing), auditLog),
+                (method, handler) -> decorate(method, handler, tracing), auditLog,
                 standbyRouter);
         HttpHandler http = clientHandler(node, monitoring, services.gateway());
         health.onClientPortsOpening();
         ClientListener clients = ClientListener.open(config, loops, node.pool, services, http);
         health.onClientPortsOpen();
-        node.leaseClock.start();
+        node.state.leaseClock.start();
         maybeDefragment(node);
         NightjarServer server = new NightjarServer(
                 config,
@@ -212,15 +211,15 @@ final class ServerStartup {
                 connections,
                 peers,
                 clients,
-                new NightjarServer.Monitoring(metricsListener, health),
-                new NightjarServer.Extras(tracing, auditLog, backup, standby));
+                metricsListener, health,
+                tracing, auditLog, backup, standby);
         rollback.clear();
         rollback.push(server::abort);
 
         publishBoundPorts(node, server);
         if (backup != null) {
             // An empty standby would upload an empty history.
-            once(node, () -> !node.registries.standby().isBootstrapping(), backup::start);
+            once(node, () -> !node.state.registries.standby().isBootstrapping(), backup::start);
         }
         return server;
     }
@@ -242,16 +241,17 @@ final class ServerStartup {
     }
 
     private Standby newStandby(Node node) {
-        var limits = new StandbyHost.Limits(config.storage().quotaBytes(), config.budget(), node.diskReserve);
         var host = new StandbyHost(
-                node.store,
-                node.registries,
+                node.state.store,
+                node.state.registries,
                 node.raft,
-                node.writes,
-                limits,
+                node.replication.writes,
+                config.storage().quotaBytes(),
+                config.budget(),
+                node.state.diskReserve,
                 node.standbyDirectory(),
                 Version.ETCD,
-                node.clock::millis);
+                node.replication.clock::millis);
         Standby standby = new Standby(config.standby(), host);
         rollback.push(standby::close);
         return standby;
@@ -260,22 +260,22 @@ final class ServerStartup {
     private StandbyRouter routeStandby(Node node, Standby standby) {
         var router = new StandbyRouter(
                 standby,
-                node.registries.standby(),
+                node.state.registries.standby(),
                 node.raft,
-                node.queries,
+                node.replication.queries,
                 node.threads.tasks,
-                node.reads.barrier().timeout());
-        node.reads.barrier().setSource(router);
+                node.replication.reads.barrier().timeout());
+        node.replication.reads.barrier().setSource(router);
         return router;
     }
 
     /** A member without the flag also leads a standby, if only to say so or to promote it by force. */
     private void startStandby(Node node, Standby standby) throws StartupException {
-        StandbyRegistry registry = node.registries.standby();
+        StandbyRegistry registry = node.state.registries.standby();
         StandbyConfig flags = config.standby();
         if (flags != null) {
             if (!registry.exists()) {
-                awaitCluster(node, StandbyStartup.begin(flags, node.writes, node.threads));
+                awaitCluster(node, StandbyStartup.begin(flags, node.replication.writes, node.threads));
             }
             StandbyStartup.requireStandby(registry, config.member().dataDir());
         }
@@ -290,20 +290,20 @@ final class ServerStartup {
         List<ServerUrl> advertised =
                 ListenUrls.resolveAdvertised(config.client().advertiseUrls(), server.clientUrls());
         if (!advertised.equals(config.client().advertiseUrls())) {
-            awaitCluster(node, node.publish(ServerUrl.toStrings(advertised)));
+            awaitCluster(node, node.membership.publish(ServerUrl.toStrings(advertised)));
         }
     }
 
     private void bindMetrics(Node node) {
         MemberId self = node.raft.identity().memberId();
-        NodeMetrics.bindRaft(metrics, node.raft, node.proposer, node.reads.barrier());
-        NodeMetrics.bindCluster(metrics, self, node.registries, node.cluster, node.clock);
+        NodeMetrics.bindRaft(metrics, node.raft, node.replication.proposer, node.replication.reads.barrier());
+        NodeMetrics.bindCluster(metrics, self, node.state.registries, node.membership.cluster, node.replication.clock);
         NodeMetrics.bindConfig(metrics, config.storage().quotaBytes(), config.features());
-        NodeMetrics.bindStore(metrics, node.store, node.diskReserve);
-        NodeMetrics.bindCounts(metrics, node.counts, node.leaseProposer);
+        NodeMetrics.bindStore(metrics, node.state.store, node.state.diskReserve);
+        NodeMetrics.bindCounts(metrics, node.state.counts, node.replication.leaseProposer);
         NodeMetrics.bindPool(metrics, node.pool);
         NodeMetrics.bindState(metrics, node.raft.stateLimit());
-        NodeMetrics.bindWatches(metrics, node.watchShards);
+        NodeMetrics.bindWatches(metrics, node.state.watchShards);
     }
 
     private void openAuditLog() throws StartupException {
@@ -341,7 +341,7 @@ final class ServerStartup {
             return null;
         }
         int partBytes = config.budget().backupPartBytes();
-        var source = new Uploader.Source(node.store, node.registries, node.clock::millis, partBytes);
+        var source = new Uploader.Source(node.state.store, node.state.registries, node.replication.clock::millis, partBytes);
         Uploader uploader = new Uploader(Objects.requireNonNull(config.backup()), archive, source);
         if (restoredUpload != null) {
             uploader.continueAfter(restoredUpload);
@@ -349,10 +349,10 @@ final class ServerStartup {
         BackupCoordinator backup = new BackupCoordinator(
                 uploader,
                 node.raft,
-                node.registries.members(),
-                node.cluster.statuses(),
-                node.retentionLimiter,
-                node.diskReserve,
+                node.state.registries.members(),
+                node.membership.cluster.statuses(),
+                node.state.retentionLimiter,
+                node.state.diskReserve,
                 node.threads.maintenance,
                 metrics);
         rollback.push(backup::close);
@@ -413,7 +413,7 @@ final class ServerStartup {
             Bootstrap bootstrap, EventLoops loops, PeerNetwork network, PeerAddressBook addresses, TokenProvider tokens)
             throws UnusableFilesException {
         LogMetrics logMetrics = new LogMetrics(metrics);
-        Observers observers = new Observers(
+        NodeObservers observers = new NodeObservers(
                 logMetrics,
                 new WatchMetrics(metrics),
                 new MaintenanceMetrics(metrics, InstantSource.system()),
@@ -427,14 +427,14 @@ final class ServerStartup {
                 environment.disk(),
                 observers);
         rollback.push(node::close);
-        addresses.useRegistry(node.registries.members(), node.consensus.membership()::isRequired);
+        addresses.useRegistry(node.state.registries.members(), node.replication.consensus.membership()::isRequired);
         // With --force-new-cluster, the former peers must not connect until they have been removed.
         if (!config.cluster().forceNew() || !bootstrap.members().isEmpty()) {
-            addresses.enableConnections(node.identityCheck);
+            addresses.enableConnections(node.replication.identityCheck);
         }
         NodeThreads.repeat(node.threads.maintenance, TOKEN_MAINTENANCE_INTERVAL.toMillis(), tokens::maintain);
 
-        Scrubber scrubber = new Scrubber(node.store, node.threads.maintenance, InstantSource.system());
+        Scrubber scrubber = new Scrubber(node.state.store, node.threads.maintenance, InstantSource.system());
         metrics.scrubbedBytes.bind(scrubber::scrubbedBytes);
         metrics.scrubFailures.bind(scrubber::failedPasses);
         metrics.lastScrub.bind(scrubber::lastPassSeconds);
@@ -504,26 +504,26 @@ final class ServerStartup {
         MemberId self = node.raft.identity().memberId();
         Consumer<Throwable> stop = node.stopped()::complete;
         // Both register their request handlers on construction, which must precede the first peer request.
-        var versions = new VersionMonitor(node.raft, node.registries, node.queries, node.writes, stop, Version.ETCD);
-        var hashes = new HashExchange(self, node.store, node.registries.members(), node.queries, node.admin);
+        var versions = new VersionMonitor(node.raft, node.state.registries, node.replication.queries, node.replication.writes, stop, Version.ETCD);
+        var hashes = new HashExchange(self, node.state.store, node.state.registries.members(), node.replication.queries, node.threads.hashes, node.maintenance::isClosing, node.maintenance.observer);
         CorruptionChecker corruption = new CorruptionChecker(
-                hashes, node.store, node.raft, node.registries, node.writes, node.threads.maintenance, stop);
+                hashes, node.state.store, node.raft, node.state.registries, node.replication.writes, node.threads.maintenance, stop);
         String clusterId = Long.toHexString(node.raft.identity().clusterId());
         HttpHandler members = new PeerHandler(
-                node.registries.members()::all,
-                node.registries.members()::isReplica,
+                node.state.registries.members()::all,
+                node.state.registries.members()::isReplica,
                 clusterId,
-                node.registries.version()::withPatch);
+                node.state.registries.version()::withPatch);
         var joins = new JoinHandler(
                 config,
                 node.raft,
-                node.registries,
-                node.reads.barrier(),
-                node.cluster,
+                node.state.registries,
+                node.replication.reads.barrier(),
+                node.membership.cluster,
                 new JoinClient(config, loops),
                 node.threads.tasks);
         HttpHandler http =
-                new HashKvHandler(clusterId, node.store::publishedRevision, corruption::hash, joins.before(members));
+                new HashKvHandler(clusterId, node.state.store::publishedRevision, corruption::hash, joins.before(members));
         PeerListener listener = PeerListener.open(
                 config, loops, AccessController.sameOriginOnly(config, new CleanPathHandler(http)), connections, pool);
         rollback.push(listener::close);
@@ -551,12 +551,12 @@ final class ServerStartup {
     private CompletableFuture<Void> enterCluster(Node node, EventLoops loops) {
         List<String> clientUrls = ServerUrl.toStrings(config.client().advertiseUrls());
         if (!config.cluster().isAuto()) {
-            return node.publish(clientUrls);
+            return node.membership.publish(clientUrls);
         }
         var promotion = new AutoPromotion(
-                config.cluster(), node.raft, node.registries.members(), node.cluster, node.threads.tasks);
+                config.cluster(), node.raft, node.state.registries.members(), node.membership.cluster, node.threads.tasks);
         promotion.stopWhenExcluded(new JoinClient(config, loops), node.stopped()::complete);
-        return node.awaitLeader().thenCompose(_ -> promotion.run(() -> node.publish(clientUrls)));
+        return node.membership.awaitLeader().thenCompose(_ -> promotion.run(() -> node.membership.publish(clientUrls)));
     }
 
     /** Waits for a step that needs a quorum. */
@@ -583,11 +583,6 @@ final class ServerStartup {
         }
     }
 
-    private static void enableAuth(Node node, RootPassword rootPassword) throws StartupException {
-        rootPassword.enableAuth(
-                new RootPassword.Member(node.registries.auth()::view, node.writes, node.threads, node.stopped()));
-    }
-
     /** Returns null if tracing is disabled, in which case OpenTelemetry is never loaded. */
     private @Nullable Tracing startTracing() {
         if (!config.monitoring().tracing().enabled()) {
@@ -611,7 +606,7 @@ final class ServerStartup {
                 node.threads.scrapes);
         ConsoleHandler console = http.console() ? new ConsoleHandler(node.threads.scrapes) : null;
         HttpHandler routes =
-                new ClientHandler(node.registries.version()::withPatch, monitoring, debug, gateway, console);
+                new ClientHandler(node.state.registries.version()::withPatch, monitoring, debug, gateway, console);
         return AccessController.forClients(config, new CleanPathHandler(routes));
     }
 
@@ -621,8 +616,8 @@ final class ServerStartup {
         if (thresholdMegabytes == 0) {
             return;
         }
-        long sizeBytes = node.store.sizeBytes();
-        long inUseBytes = node.store.sizeInUseBytes();
+        long sizeBytes = node.state.store.sizeBytes();
+        long inUseBytes = node.state.store.sizeInUseBytes();
         if ((sizeBytes - inUseBytes) >> 20 < thresholdMegabytes) {
             LOG.atInfo()
                     .addKeyValue("current-db-size-bytes", sizeBytes)
@@ -631,7 +626,7 @@ final class ServerStartup {
                     .log("Skipping defragmentation");
             return;
         }
-        node.defragmentAutomatically(error -> {
+        node.maintenance.defragmentAutomatically(error -> {
             if (error != null) {
                 LOG.atWarn().addKeyValue("error", error.toString()).log("failed to defragment");
             }

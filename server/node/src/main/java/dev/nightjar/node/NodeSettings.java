@@ -59,6 +59,11 @@ public record NodeSettings(
      */
     public record ReadReplicas(boolean requested, long limit) {}
 
+    /** Returns the quota as the API reports it: -1 if there is none. */
+    public long reportedQuotaBytes() {
+        return quotaBytes == Long.MAX_VALUE ? -1 : quotaBytes;
+    }
+
     /** Returns how long a request may wait for Raft: as in etcd, five seconds plus two election timeouts. */
     public Duration requestTimeout() {
         return timing.election().multipliedBy(2).plusSeconds(5);

@@ -25,6 +25,9 @@ import org.slf4j.LoggerFactory;
 public final class NodeThreads implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NodeThreads.class);
 
+    /** The period of most background checks; short compared with an election and with the shortest lease. */
+    static final long TICK_MILLIS = 100;
+
     /** Long reads of cached data are mostly copying; more threads would only take CPU time from the event loops. */
     static final int READER_THREADS = 2;
 
@@ -53,7 +56,7 @@ public final class NodeThreads implements AutoCloseable {
     public final ExecutorService scrapes = bounded(1, MAX_QUEUED_SCRAPES, "nightjar-scrape");
 
     /** Hashes the store, one request at a time. */
-    final ExecutorService hashes = bounded(1, Integer.MAX_VALUE, "nightjar-hash");
+    public final ExecutorService hashes = bounded(1, Integer.MAX_VALUE, "nightjar-hash");
 
     /** Hashes and verifies passwords. After a restart, all clients wait for it. */
     public final ExecutorService passwords =

@@ -5,7 +5,7 @@
 package dev.nightjar.node;
 
 import dev.nightjar.base.TaskRunner;
-import dev.nightjar.node.maintenance.RetentionLimiter;
+import dev.nightjar.node.admission.RetentionLimiter;
 import dev.nightjar.watch.WatchEnvironment;
 import dev.nightjar.watch.WatchShard;
 import dev.nightjar.watch.WatchableStore;

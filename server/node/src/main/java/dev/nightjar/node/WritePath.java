@@ -5,11 +5,11 @@
 package dev.nightjar.node;
 
 import dev.nightjar.base.TaskRunner;
+import dev.nightjar.node.admission.StateGrowth;
+import dev.nightjar.node.admission.StateLimit;
+import dev.nightjar.node.admission.StoreQuota;
 import dev.nightjar.node.maintenance.CompactionWaiters.CompactionWaiter;
-import dev.nightjar.node.maintenance.StateGrowth;
-import dev.nightjar.node.maintenance.StateLimit;
 import dev.nightjar.node.maintenance.StoreMaintenance;
-import dev.nightjar.node.maintenance.StoreQuota;
 import dev.nightjar.node.proposal.PendingWrite;
 import dev.nightjar.node.proposal.Proposer;
 import dev.nightjar.node.proposal.ReadBarrier;

@@ -35,7 +35,7 @@ class NewerEntryTest {
                 .setKey(ByteString.copyFromUtf8(key))
                 .build()
                 .toByteArray();
-        node.writes.submit(CommandType.PUT, request, result::complete);
+        node.replication.writes.submit(CommandType.PUT, request, result::complete);
         return result.join();
     }
 

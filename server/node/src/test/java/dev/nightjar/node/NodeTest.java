@@ -98,7 +98,7 @@ final class NodeTest {
                 TestNodes.noNetwork(),
                 MemberDisk.REAL,
                 TestNodes.NO_OBSERVERS);
-        node.publish(List.of()).get();
+        node.membership.publish(List.of()).get();
         return node;
     }
 
@@ -107,7 +107,7 @@ final class NodeTest {
         try (Node node = start(1 << 30)) {
             assertThat(node.raft.hasLeader()).isTrue();
             assertThat(node.raft.leaderChanges()).isEqualTo(1);
-            assertThat(node.registries.members().all())
+            assertThat(node.state.registries.members().all())
                     .containsExactly(
                             Member.newBuilder().setName("m").setID(SELF.value()).build());
         }
@@ -176,7 +176,7 @@ final class NodeTest {
         Map<String, byte[]> older = contents(wal);
         long applied;
         try (Node node = start(1 << 30)) {
-            applied = node.store.appliedIndex();
+            applied = node.state.store.appliedIndex();
         }
         Map<String, byte[]> newer = contents(wal);
         Map<String, byte[]> vote = contents(data.resolve("member/snap"));
@@ -250,7 +250,7 @@ final class NodeTest {
         Node node = start(1 << 30);
         node.close();
         List<@Nullable ApiError> errors = new ArrayList<>();
-        node.reads.barrier().await(Runnable::run, errors::add);
+        node.replication.reads.barrier().await(Runnable::run, errors::add);
         assertThat(errors).containsExactly(ApiError.STOPPED);
     }
 
@@ -258,11 +258,11 @@ final class NodeTest {
     void exceeded_quota_rejects_the_write_and_raises_the_alarm() throws Exception {
         try (Node node = start(1)) {
             CompletableFuture<@Nullable ApiError> error = new CompletableFuture<>();
-            assertThat(node.writes.requestSpace(0)).isNull();
-            assertThat(Objects.requireNonNull(node.writes.requestSpace(1)).tryComplete(Runnable::run, error::complete))
+            assertThat(node.replication.writes.requestSpace(0)).isNull();
+            assertThat(Objects.requireNonNull(node.replication.writes.requestSpace(1)).tryComplete(Runnable::run, error::complete))
                     .isTrue();
             assertThat(error.get()).isEqualTo(ApiError.NO_SPACE);
-            assertThat(node.registries.alarms().all().iterator().next().getMemberID())
+            assertThat(node.state.registries.alarms().all().iterator().next().getMemberID())
                     .isEqualTo(SELF.value());
         }
     }

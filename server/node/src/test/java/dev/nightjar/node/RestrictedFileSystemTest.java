@@ -62,7 +62,7 @@ final class RestrictedFileSystemTest {
             CompletableFuture<Result> result = new CompletableFuture<>();
             EventLoop loop = cluster.loop(member);
             loop.execute(
-                    () -> cluster.node(member).writes.submit(PendingWrite.of(type, request, loop, result::complete)));
+                    () -> cluster.node(member).replication.writes.submit(PendingWrite.of(type, request, loop, result::complete)));
             return !(result.join() instanceof Result.Failed);
         });
     }
@@ -74,7 +74,7 @@ final class RestrictedFileSystemTest {
         long before = node.raft.status().snapshotIndex();
         ThreeNodeCluster.await(() -> {
             CompletableFuture<@Nullable Exception> defragmented = new CompletableFuture<>();
-            node.admin.defragmenter().defragment(defragmented::complete);
+            node.maintenance.defragmenter.defragment(defragmented::complete);
             assertThat(defragmented.join()).isNull();
             return node.raft.status().snapshotIndex() > before;
         });
@@ -120,7 +120,7 @@ final class RestrictedFileSystemTest {
             for (int i = 0; i < 4; i++) {
                 put(cluster, leader, "key");
                 CompactionRequest compaction = CompactionRequest.newBuilder()
-                        .setRevision(cluster.node(leader).store.currentRevision())
+                        .setRevision(cluster.node(leader).state.store.currentRevision())
                         .build();
                 submit(cluster, leader, CommandType.COMPACTION, compaction.toByteArray());
                 for (MemberId member : others) {

@@ -9,9 +9,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.node.admission.StateGrowth;
+import dev.nightjar.node.admission.StateLimit;
 import dev.nightjar.node.datadir.UnusableFilesException;
-import dev.nightjar.node.maintenance.StateGrowth;
-import dev.nightjar.node.maintenance.StateLimit;
 import dev.nightjar.node.proposal.PendingWrite;
 import dev.nightjar.proto.etcdserverpb.CompactionRequest;
 import dev.nightjar.proto.etcdserverpb.DeleteRangeRequest;
@@ -40,8 +40,8 @@ class StateMemoryTest {
         cluster = new ThreeNodeCluster(directory);
         leader = cluster.awaitLeader(null);
         small = new MemberId(leader.value() % 3 + 1);
-        while (cluster.node(leader).store.indexBytes() < 4 << 20) {
-            long revision = cluster.node(leader).store.publishedRevision();
+        while (cluster.node(leader).state.store.indexBytes() < 4 << 20) {
+            long revision = cluster.node(leader).state.store.publishedRevision();
             assertThat(put(leader, revision + "k".repeat(500), 500, false)
                             .join()
                             .errorOrNull())
@@ -90,7 +90,7 @@ class StateMemoryTest {
         CompletableFuture<Result> waiting;
         try {
             var compact = CompactionRequest.newBuilder()
-                    .setRevision(node.store.publishedRevision())
+                    .setRevision(node.state.store.publishedRevision())
                     .build();
             var _ = submit(leader, CommandType.COMPACTION, compact, false).join();
 
@@ -115,7 +115,7 @@ class StateMemoryTest {
     private void setUsedPercent(int percent) {
         ResourcePool pool = cluster.node(small).pool;
         double share = (double) pool.stateLimit(Resource.OFF_HEAP) / pool.limit(Resource.OFF_HEAP);
-        pool.setLimit(Resource.OFF_HEAP, (long) (cluster.node(leader).store.indexBytes() * 100.0 / percent / share));
+        pool.setLimit(Resource.OFF_HEAP, (long) (cluster.node(leader).state.store.indexBytes() * 100.0 / percent / share));
         ThreeNodeCluster.await(() -> limits().stream()
                 .allMatch(limit -> limit.usage(Resource.OFF_HEAP).limitBytes() == pool.stateLimit(Resource.OFF_HEAP)));
         Node node = cluster.node(small);
@@ -136,7 +136,7 @@ class StateMemoryTest {
         EventLoop loop = cluster.loop(member);
         PendingWrite write = PendingWrite.of(type, request.toByteArray(), loop, result::complete);
         StateGrowth growth = request instanceof TxnRequest txn ? StateGrowth.of(txn) : StateGrowth.NONE;
-        loop.execute(() -> cluster.node(member).writes.submit(write, growth, () -> canceled));
+        loop.execute(() -> cluster.node(member).replication.writes.submit(write, growth, () -> canceled));
         return result;
     }
 }

@@ -29,13 +29,13 @@ class SubmitAsLeaderTest {
 
     private static Result submit(Node node, CommandType type, LeaseCommand command) {
         CompletableFuture<Result> result = new CompletableFuture<>();
-        node.writes.submit(type, command.encode(), result::complete);
+        node.replication.writes.submit(type, command.encode(), result::complete);
         return result.join();
     }
 
     private static Result expire(Node node, long term, LeaseCommand command) {
         CompletableFuture<Result> result = new CompletableFuture<>();
-        node.writes.submitAsLeader(term, CommandType.LEASE_EXPIRE, command.encode(), result::complete);
+        node.replication.writes.submitAsLeader(term, CommandType.LEASE_EXPIRE, command.encode(), result::complete);
         return result.join();
     }
 
@@ -50,13 +50,13 @@ class SubmitAsLeaderTest {
             long oldTerm = deposed.raft.status().term();
             assertThat(submit(successor, CommandType.LEASE_GRANT, new LeaseCommand(LEASE, 600, Lessor.NO_TIME)))
                     .isInstanceOf(Result.Leased.class);
-            Lease lease = Objects.requireNonNull(successor.registries.lessor().find(LEASE));
+            Lease lease = Objects.requireNonNull(successor.state.registries.lessor().find(LEASE));
             assertThat(lease.recordedMillis()).as("stamped by the leader").isNotNegative();
             LeaseCommand expiry = new LeaseCommand(LEASE, 0, lease.recordedMillis());
 
-            deposed.consensus.transferLeadership(second).join();
-            ThreeNodeCluster.await(() -> successor.registries.lessor().leaderTerm() > oldTerm);
-            long newTerm = successor.registries.lessor().leaderTerm();
+            deposed.replication.consensus.transferLeadership(second).join();
+            ThreeNodeCluster.await(() -> successor.state.registries.lessor().leaderTerm() > oldTerm);
+            long newTerm = successor.state.registries.lessor().leaderTerm();
 
             Result refused = new Result.Failed(ApiError.NOT_LEADER);
             assertThat(expire(deposed, oldTerm, expiry)).isEqualTo(refused);

@@ -22,7 +22,7 @@ import java.util.concurrent.CompletableFuture;
 
 /** Default collaborators for tests that start a {@link Node} or one of its components. */
 public final class TestNodes {
-    public static final Node.Observers NO_OBSERVERS = new Node.Observers(
+    public static final NodeObservers NO_OBSERVERS = new NodeObservers(
             LogObserver.NONE,
             WatchObserver.NONE,
             MaintenanceObserver.NONE,

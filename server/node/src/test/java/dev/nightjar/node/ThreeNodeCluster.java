@@ -70,7 +70,7 @@ public final class ThreeNodeCluster implements AutoCloseable {
             start(member);
         }
         for (MemberId member : ALL) {
-            node(member).publish(List.of()).join();
+            node(member).membership.publish(List.of()).join();
         }
     }
 
@@ -164,12 +164,12 @@ public final class ThreeNodeCluster implements AutoCloseable {
     List<String> contents(MemberId member) {
         CompletableFuture<@Nullable ApiError> barrier = new CompletableFuture<>();
         EventLoop loop = loop(member);
-        loop.execute(() -> node(member).reads.barrier().await(loop, barrier::complete));
+        loop.execute(() -> node(member).replication.reads.barrier().await(loop, barrier::complete));
         ApiError error = barrier.join();
         if (error != null) {
             throw new IllegalStateException(error.text());
         }
-        return node(member).store.range(RangeQuery.range(new byte[] {0}, new byte[] {0})).kvs().stream()
+        return node(member).state.store.range(RangeQuery.range(new byte[] {0}, new byte[] {0})).kvs().stream()
                 .map(ThreeNodeCluster::text)
                 .toList();
     }

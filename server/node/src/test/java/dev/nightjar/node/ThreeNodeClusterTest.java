@@ -66,7 +66,7 @@ final class ThreeNodeClusterTest {
         if (node == null) {
             result.complete(new Result.Failed(ApiError.STOPPED));
         } else {
-            loop.execute(() -> node.writes.submit(
+            loop.execute(() -> node.replication.writes.submit(
                     PendingWrite.of(CommandType.PUT, request.toByteArray(), loop, result::complete)));
         }
         return result;
@@ -112,8 +112,8 @@ final class ThreeNodeClusterTest {
             CompletableFuture<Result> waiting = put(cluster, alone, "after");
             CompletableFuture<String> defragmented = new CompletableFuture<>();
             cluster.node(alone)
-                    .admin
-                    .defragmenter()
+                    .maintenance
+                    .defragmenter
                     .defragment(failure -> defragmented.complete(String.valueOf(failure)));
             assertThat(defragmented.join()).isEqualTo("null");
             assertThat(waiting).isNotDone();
@@ -140,11 +140,11 @@ final class ThreeNodeClusterTest {
         Node node = cluster.running(member);
         if (node != null) {
             EventLoop loop = cluster.loop(member);
-            loop.execute(() -> node.reads.barrier().await(loop, error -> {
+            loop.execute(() -> node.replication.reads.barrier().await(loop, error -> {
                 RangeQuery query = RangeQuery.of(key.getBytes(StandardCharsets.UTF_8));
-                if (error == null && !node.admin.closing().getAsBoolean()) {
+                if (error == null && !node.maintenance.isClosing()) {
                     reads.incrementAndGet();
-                    if (node.store.range(query).count() == 0) {
+                    if (node.state.store.range(query).count() == 0) {
                         missing.add(key + " on " + member);
                     }
                 }
@@ -178,7 +178,7 @@ final class ThreeNodeClusterTest {
             }
             finished = true;
             ThreeNodeCluster.await(() -> ThreeNodeCluster.ALL.stream()
-                    .allMatch(member -> cluster.node(member).proposer.pendingWrites() == 0));
+                    .allMatch(member -> cluster.node(member).replication.proposer.pendingWrites() == 0));
             assertAgreement(cluster);
             assertThat(failed).isEmpty();
             assertThat(missing).isEmpty();
@@ -202,7 +202,7 @@ final class ThreeNodeClusterTest {
             }
             finished = true;
             ThreeNodeCluster.await(() -> ThreeNodeCluster.ALL.stream()
-                    .allMatch(member -> cluster.node(member).proposer.pendingWrites() == 0));
+                    .allMatch(member -> cluster.node(member).replication.proposer.pendingWrites() == 0));
             assertAgreement(cluster);
             assertThat(failed).allMatch(failure -> failure.endsWith(": " + ApiError.STOPPED));
             assertThat(missing).isEmpty();
@@ -213,7 +213,7 @@ final class ThreeNodeClusterTest {
     void health_check_passes_only_while_the_client_ports_are_open() throws Exception {
         try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
             Node node = cluster.node(cluster.awaitLeader(null));
-            NodeHealth health = new NodeHealth(node.raft, node.reads, node.registries, node.commits);
+            NodeHealth health = new NodeHealth(node.raft, node.replication.reads, node.state.registries, node.replication.commits);
             assertThat(health.linearizableRead().join()).isEqualTo("the member does not serve clients yet");
             assertThat(health.serializableRead().join()).as("liveness").isNull();
 
@@ -232,7 +232,7 @@ final class ThreeNodeClusterTest {
         try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
             List<NodeHealth> members = ThreeNodeCluster.ALL.stream()
                     .map(cluster::node)
-                    .map(node -> new NodeHealth(node.raft, node.reads, node.registries, node.commits))
+                    .map(node -> new NodeHealth(node.raft, node.replication.reads, node.state.registries, node.replication.commits))
                     .toList();
             for (NodeHealth member : members) {
                 member.onClientPortsOpening();

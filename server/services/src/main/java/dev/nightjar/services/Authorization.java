@@ -5,7 +5,7 @@
 package dev.nightjar.services;
 
 import dev.nightjar.mvcc.Retention;
-import dev.nightjar.node.maintenance.RetentionLimiter.Registration;
+import dev.nightjar.node.admission.RetentionLimiter.Registration;
 import dev.nightjar.state.ApiError;
 import dev.nightjar.state.auth.Caller;
 import dev.nightjar.state.auth.RequestPermissions;

@@ -5,8 +5,8 @@
 package dev.nightjar.services;
 
 import dev.nightjar.mvcc.Retention;
-import dev.nightjar.node.maintenance.RetentionLimiter;
-import dev.nightjar.node.maintenance.RetentionLimiter.Registration;
+import dev.nightjar.node.admission.RetentionLimiter;
+import dev.nightjar.node.admission.RetentionLimiter.Registration;
 import dev.nightjar.state.ApiError;
 import dev.nightjar.state.auth.Caller;
 import dev.nightjar.wire.memory.StreamReservation.Admission;

@@ -218,6 +218,7 @@ public final class JraftConsensus implements Consensus {
                 this::isStopped,
                 this::notifyFollowers,
                 new BarrierRpc(transport),
+                transport.eventLoop(),
                 executor);
         transfer = new LeadershipTransfer(node, membership, sender.latency(), executor, config);
         earlyElection = new EarlyElection(node, stateMachine, membership, receiver, log, executor, config);

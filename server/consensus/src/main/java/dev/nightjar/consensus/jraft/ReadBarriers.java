@@ -90,13 +90,14 @@ final class ReadBarriers implements BarrierRpc.Handler {
             BooleanSupplier stopped,
             Runnable notifyFollowers,
             BarrierRpc rpc,
+            Executor eventLoop,
             TaskRunner tasks) {
         this.self = config.self();
         this.term = term;
         this.appliedIndex = appliedIndex;
         this.stopped = stopped;
         this.notifyFollowers = notifyFollowers;
-        this.eventLoop = rpc.eventLoop();
+        this.eventLoop = eventLoop;
         this.tasks = tasks;
         timeout = MIN_TIMEOUT
                 .plus(config.timing().election())

@@ -93,87 +93,74 @@ public final class ClientServices {
             ReflectionService.METHODS.getFirst(),
             ReflectionService.METHODS.getLast());
 
-    /**
-     * What observes the calls of all methods.
-     *
-     * @param decorator wraps the handler of each method, given the method's full name
-     * @param auditLog null if there is none
-     */
-    public record Hooks(
-            BiFunction<String, RawHandler, RawHandler> decorator,
-            @Nullable AuditLog auditLog) {}
-
-    /**
-     * What identifies callers.
-     *
-     * @param rootToken see {@link Authenticator}
-     */
-    public record Tokens(TokenProvider provider, @Nullable String rootToken) {}
-
     private final ServerConfig config;
     private final InFlightCalls calls;
     private final Map<String, RawHandler> handlers;
 
-    /** Health and reflection, which are served on the client ports only, and without the {@link Hooks}. */
+    /** Health and reflection, which are served on the client ports only, and are neither decorated nor audited. */
     private final Map<String, RawHandler> standardHandlers;
 
     private final HealthService health;
     private final @Nullable HttpHandler gateway;
 
     /**
+     * @param rootToken see {@link Authenticator}
      * @param timer runs the periodic leader and health checks until it shuts down
+     * @param decorator wraps the handler of each method, given the method's full name
      */
     public ClientServices(
             ServerConfig config,
             Node node,
-            Tokens tokens,
+            TokenProvider tokens,
+            @Nullable String rootToken,
             Metrics metrics,
             InFlightCalls calls,
             ScheduledExecutorService timer,
-            Hooks hooks,
+            BiFunction<String, RawHandler, RawHandler> decorator,
+            @Nullable AuditLog auditLog,
             StandbyRouter standby) {
         this.config = config;
         this.calls = calls;
         RaftStatus raft = node.raft;
-        WritePath writes = node.writes;
+        WritePath writes = node.replication.writes;
         long memberId = raft.identity().memberId().value();
         ServerConfig.Requests requests = config.requests();
-        ReadPath reads = node.reads;
-        WatchShards shards = node.watchShards;
-        Registries registries = node.registries;
+        ReadPath reads = node.replication.reads;
+        WatchShards shards = node.state.watchShards;
+        Registries registries = node.state.registries;
         Supplier<AuthView> authView = registries.auth()::view;
         HeaderWriter headers = new HeaderWriter(raft.identity().clusterId(), memberId, raft::term);
         RequestObserver observer =
-                new RequestMetrics(metrics, node.counts, config.monitoring().slowApplyThreshold());
+                new RequestMetrics(metrics, node.state.counts, config.monitoring().slowApplyThreshold());
         boolean certAuth = config.client().tls().verification().certAuth();
         Authenticator authenticator =
-                new Authenticator(registries, raft, reads.barrier(), tokens.provider, certAuth, tokens.rootToken);
-        var passwords = new AuthServer.Passwords(
-                new PasswordHasher(config.client().auth().bcryptCost(), SecureRandom::new), node.threads.passwords);
+                new Authenticator(registries, raft, reads.barrier(), tokens, certAuth, rootToken);
+        var passwords = new PasswordHasher(config.client().auth().bcryptCost(), SecureRandom::new);
         RequestSizeLimit sizeLimit = new RequestSizeLimit(memberId, requests.maxRequestBytes());
         Duration electionTimeout = config.raft().electionTimeout();
+        long quotaBytes = node.settings.reportedQuotaBytes();
         Duration maxDelay = config.maxThrottleDelay();
         LeaseServer leases =
-                new LeaseServer(reads, writes, raft, registries, node.leaseRouter, headers, observer, electionTimeout);
+                new LeaseServer(reads, writes, raft, registries, node.replication.leaseRouter, headers, observer, electionTimeout);
         LockQueue locks = new LockQueue(reads, writes, shards, authView, leases, sizeLimit);
         Predicate<String> hasLeader = method -> hasLeader(method, raft, registries.standby());
         CallInterceptor interceptor =
                 new CallInterceptor(raft::isOrdinaryLearner, hasLeader, metrics::recordClientRequest);
 
         Duration slowThreshold = config.monitoring().slowRequestThreshold();
-        handlers = new MethodRegistry(interceptor, authenticator, node.retentionLimiter, slowThreshold)
-                .auditTo(hooks.auditLog())
+        handlers = new MethodRegistry(interceptor, authenticator, node.state.retentionLimiter, slowThreshold)
+                .auditTo(auditLog)
                 .add(new KvServer(reads, writes, raft, authView, headers, observer, sizeLimit, requests.maxTxnOps()))
                 .add(new WatchServer(shards, headers, observer))
                 .add(new SubscriptionServer(
                         reads, shards, registries, observer, requests.maxRequestBytes(), MinReadRate.DEFAULT))
                 .add(leases)
-                .add(new LockServer(node.store, headers, locks))
+                .add(new LockServer(node.state.store, headers, locks))
                 .add(new ElectionServer(reads, shards, headers, locks))
-                .add(new AuthServer(reads, writes, authView, headers, observer, tokens.provider, passwords, sizeLimit))
-                .add(new MaintenanceServer(node.admin, reads, writes, raft, registries, headers, maxDelay))
+                .add(new AuthServer(reads, writes, authView, headers, observer, tokens, passwords, node.threads.passwords, sizeLimit))
+                .add(new MaintenanceServer(node.maintenance.defragmenter, node.replication.consensus, quotaBytes, node.threads.hashes, node.maintenance::isClosing, node.maintenance.observer, reads, writes, raft, registries, headers, maxDelay))
                 .add(new ClusterServer(
-                        node.cluster,
+                        node.membership.cluster,
                         registries.members(),
                         raft,
                         reads.barrier(),
@@ -181,17 +168,17 @@ public final class ClientServices {
                         config.cluster().reconfig(),
                         InstantSource.system(),
                         observer))
-                .add(new WatcherListServer(memberId, node.watchShards::stats, node.threads.scrapes))
+                .add(new WatcherListServer(memberId, node.state.watchShards::stats, node.threads.scrapes))
                 .add(new UsageServer(
-                        memberId, node.store, node.pool, node.admin.reportedQuotaBytes(), reads.executor(), maxDelay))
+                        memberId, node.state.store, node.pool, quotaBytes, reads.executor(), maxDelay))
                 .add(new HistoryServer(reads, maxDelay))
                 .add(new StandbyServer(standby))
                 .handlers();
         handlers.replaceAll(new StandbyInterceptor(registries.standby())::intercept);
-        handlers.replaceAll(hooks.decorator());
+        handlers.replaceAll(decorator);
         health = new HealthService(raft::isOrdinaryLearner, () -> raft.storageFault() == null);
         standardHandlers = newStandardHandlers(
-                new MethodRegistry(interceptor, authenticator, node.retentionLimiter, slowThreshold));
+                new MethodRegistry(interceptor, authenticator, node.state.retentionLimiter, slowThreshold));
         gateway = config.http().gateway()
                 ? new Gateway(handlers, calls, requests.maxMessageBytes(), node.threads.json, authenticator::isEnabled)
                 : null;

@@ -12,6 +12,7 @@ import dev.nightjar.config.TlsConfig;
 import dev.nightjar.member.metrics.Metrics;
 import dev.nightjar.member.metrics.PeerMetrics;
 import dev.nightjar.member.tls.TlsEndpoint;
+import dev.nightjar.node.datadir.Identity;
 import dev.nightjar.node.peer.AddressBook;
 import dev.nightjar.node.peer.PeerConnections;
 import dev.nightjar.wire.EventLoops;
@@ -22,6 +23,7 @@ import dev.nightjar.wire.server.WireServer.ListenException;
 import io.netty.handler.ssl.SslContext;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -44,12 +46,15 @@ public final class PeerListener implements AutoCloseable {
     /** Creates the peer network. It receives requests once it has been passed to {@link #open}. */
     public static PeerConnections newConnections(
             ServerConfig config,
-            PeerConnections.Local local,
+            Identity identity,
+            InstantSource clock,
             AddressBook addresses,
             EventLoops loops,
             Metrics metrics) {
         return new PeerConnections(
-                local,
+                identity.clusterId(),
+                identity.memberId(),
+                clock,
                 addresses,
                 loops,
                 new PeerConnections.Limits(
@@ -58,7 +63,7 @@ public final class PeerListener implements AutoCloseable {
                         config.budget().peerMessageBytes()),
                 loops::runBlocking,
                 new LazyClientTls(config.peer().outbound()),
-                new PeerMetrics(metrics, local.member(), addresses));
+                new PeerMetrics(metrics, identity.memberId(), addresses));
     }
 
     /**

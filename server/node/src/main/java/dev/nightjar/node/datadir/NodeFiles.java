@@ -63,19 +63,17 @@ public final class NodeFiles implements AutoCloseable {
     private @Nullable LeaseTable leases = new LeaseTable();
     private @Nullable PeerIdentities peerIdentities;
 
-    /** The disk space and the memory that the store may use. */
-    public record StoreLimits(long quotaBytes, ResourceBudget budget) {}
-
     private NodeFiles(
             DataDirectory directory,
             MemberDisk disk,
             Function<FileSystem, ConsensusConfig> consensusConfig,
             Executor syncExecutor,
-            StoreLimits limits)
+            long quotaBytes,
+            ResourceBudget budget)
             throws IOException {
         this.directory = directory;
         this.disk = disk;
-        segmentBytes = Long.getLong(SEGMENT_BYTES_PROPERTY, SegmentLog.segmentBytesFor(limits.quotaBytes()));
+        segmentBytes = Long.getLong(SEGMENT_BYTES_PROPERTY, SegmentLog.segmentBytesFor(quotaBytes));
         guard.add(directory.root().resolveSibling("")); // its replacement may deny access to the paths below
         for (Path path : directories()) {
             if (Files.exists(path)) {
@@ -91,7 +89,7 @@ public final class NodeFiles implements AutoCloseable {
         this.log = LogLoader.start(consensusConfig.apply(guard.wrap(disk.log(reserve::reclaimSpace))));
         boolean opened = false;
         try {
-            this.store = openStore(syncExecutor, limits);
+            this.store = openStore(syncExecutor, budget);
             opened = true;
         } finally {
             if (!opened) {
@@ -111,11 +109,12 @@ public final class NodeFiles implements AutoCloseable {
             MemberDisk disk,
             Function<FileSystem, ConsensusConfig> consensusConfig,
             Executor syncExecutor,
-            StoreLimits limits)
+            long quotaBytes,
+            ResourceBudget budget)
             throws UnusableFilesException {
         NodeFiles files = null;
         try {
-            files = new NodeFiles(directory, disk, consensusConfig, syncExecutor, limits);
+            files = new NodeFiles(directory, disk, consensusConfig, syncExecutor, quotaBytes, budget);
             return files;
         } catch (IOException | RuntimeException e) {
             throw new UnusableFilesException(
@@ -127,7 +126,7 @@ public final class NodeFiles implements AutoCloseable {
         }
     }
 
-    private MvccStore openStore(Executor syncExecutor, StoreLimits limits) throws IOException {
+    private MvccStore openStore(Executor syncExecutor, ResourceBudget budget) throws IOException {
         long startNanos = System.nanoTime();
         SegmentLog segments = SegmentLog.open(new SegmentLog.Options(
                 guard.wrap(disk.store(reserve::reclaimSpace)),
@@ -135,10 +134,10 @@ public final class NodeFiles implements AutoCloseable {
                 segmentBytes,
                 ThreadLocalRandom.current().nextLong(),
                 syncExecutor,
-                limits.budget().nativeFrameBytes()));
+                budget.nativeFrameBytes()));
         long checkedNanos = System.nanoTime();
         MvccStore opened =
-                MvccStore.open(segments, syncExecutor, limits.budget().historyBytes(), Objects.requireNonNull(leases));
+                MvccStore.open(segments, syncExecutor, budget.historyBytes(), Objects.requireNonNull(leases));
         LOG.atInfo()
                 .addKeyValue("path", directory.store().toString())
                 .addKeyValue("keys", opened.keyCount())

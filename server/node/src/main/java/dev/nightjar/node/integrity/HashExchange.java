@@ -9,7 +9,7 @@ import dev.nightjar.mvcc.FutureRevisionException;
 import dev.nightjar.mvcc.KvHash;
 import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.RevisionCompactedException;
-import dev.nightjar.node.MemberAdmin;
+import dev.nightjar.node.maintenance.MaintenanceObserver;
 import dev.nightjar.node.peer.PeerQueries;
 import dev.nightjar.node.peer.PeerQueries.Topic;
 import dev.nightjar.proto.etcdserverpb.Member;
@@ -22,7 +22,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -56,15 +58,22 @@ public final class HashExchange {
     private final MvccStore store;
     private final MemberRegistry members;
     private final PeerQueries queries;
-    private final MemberAdmin admin;
+    private final Executor hashExecutor;
+    private final BooleanSupplier closing;
+    private final MaintenanceObserver observer;
 
+    /** @param closing whether the member is shutting down, which aborts a hash */
     public HashExchange(
-            MemberId self, MvccStore store, MemberRegistry members, PeerQueries queries, MemberAdmin admin) {
+            MemberId self, MvccStore store, MemberRegistry members, PeerQueries queries, Executor hashExecutor,
+            BooleanSupplier closing,
+            MaintenanceObserver observer) {
         this.self = self;
         this.store = store;
         this.members = members;
         this.queries = queries;
-        this.admin = admin;
+        this.hashExecutor = hashExecutor;
+        this.closing = closing;
+        this.observer = observer;
         queries.serve(Topic.HASH, this::serveHash);
         queries.serve(Topic.COMPACTION_HASH, this::serveCompactionHash);
     }
@@ -75,13 +84,13 @@ public final class HashExchange {
             return CompletableFuture.supplyAsync(
                     () -> {
                         long startNanos = System.nanoTime();
-                        KvHash hash = store.computeHash(revision, admin.closing());
+                        KvHash hash = store.computeHash(revision, closing);
                         long elapsedNanos = System.nanoTime() - startNanos;
                         longestHashNanos = Math.max(longestHashNanos, elapsedNanos);
-                        admin.observer().onHashKv(elapsedNanos);
+                        observer.onHashKv(elapsedNanos);
                         return hash;
                     },
-                    admin.hashExecutor());
+                    hashExecutor);
         } catch (RejectedExecutionException e) {
             return CompletableFuture.failedFuture(e);
         }

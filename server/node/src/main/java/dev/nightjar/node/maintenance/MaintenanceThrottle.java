@@ -6,6 +6,7 @@ package dev.nightjar.node.maintenance;
 
 import dev.nightjar.base.Throttle;
 import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.node.admission.QuotaUsage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 

@@ -5,6 +5,7 @@
 package dev.nightjar.node.maintenance;
 
 import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.node.admission.QuotaUsage;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -5,6 +5,8 @@
 package dev.nightjar.node.maintenance;
 
 import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.node.admission.QuotaUsage;
+import dev.nightjar.node.admission.StateUsage;
 import dev.nightjar.node.maintenance.CompactionWaiters.CompactionWaiter;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;

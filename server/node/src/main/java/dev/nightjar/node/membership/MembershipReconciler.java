@@ -87,7 +87,8 @@ public final class MembershipReconciler {
     private final Proposer proposer;
 
     private final Duration electionTimeout;
-    private final Limits limits;
+    private final long maxReplicas;
+    private final PromotionCheck promotion;
     private final Executor worker;
     private final AtomicBoolean repairing = new AtomicBoolean();
 
@@ -113,9 +114,6 @@ public final class MembershipReconciler {
         ApiError check(MemberId member, Duration timeout);
     }
 
-    /** The conditions for becoming a read replica or a voter. */
-    public record Limits(long maxReplicas, PromotionCheck promotion) {}
-
     public MembershipReconciler(
             MemberId self,
             Consensus consensus,
@@ -124,9 +122,11 @@ public final class MembershipReconciler {
             Proposer proposer,
             ThreadFactory threadFactory,
             Duration electionTimeout,
-            Limits limits) {
+            long maxReplicas,
+            PromotionCheck promotion) {
         this.self = self;
-        this.limits = limits;
+        this.maxReplicas = maxReplicas;
+        this.promotion = promotion;
         this.consensus = consensus;
         this.membership = consensus.membership();
         this.registry = registry;
@@ -267,7 +267,7 @@ public final class MembershipReconciler {
     private @Nullable ApiError checkPromotion(MemberId member) {
         return membership.members().voters().contains(member)
                 ? null
-                : limits.promotion.check(member, electionTimeout.multipliedBy(2));
+                : promotion.check(member, electionTimeout.multipliedBy(2));
     }
 
     /** Waits briefly, because the acknowledgements of a learner that has just started may still be in flight. */
@@ -294,7 +294,7 @@ public final class MembershipReconciler {
             return new Result.Failed(ApiError.MEMBER_NOT_LEARNER);
         }
         Member target = Member.newBuilder().setID(member.value()).build();
-        byte[] change = new MemberChange(MemberChange.Kind.CONVERT_TO_REPLICA, target, limits.maxReplicas).encode();
+        byte[] change = new MemberChange(MemberChange.Kind.CONVERT_TO_REPLICA, target, maxReplicas).encode();
         CompletableFuture<Result> result = new CompletableFuture<>();
         proposer.submitAsLeader(
                 term, List.of(PendingWrite.of(CommandType.MEMBER_CHANGE, change, Runnable::run, result::complete)));

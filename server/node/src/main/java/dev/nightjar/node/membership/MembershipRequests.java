@@ -63,6 +63,7 @@ public final class MembershipRequests {
     public MembershipRequests(
             MemberId self,
             Consensus consensus,
+            ReadBarrier readBarrier,
             MemberRegistry registry,
             PeerNetwork network,
             PeerQueries queries,
@@ -71,7 +72,7 @@ public final class MembershipRequests {
             Proposer.Timeouts timeouts) {
         this.self = self;
         this.consensus = consensus;
-        this.readBarrier = new ReadBarrier(consensus, tasks, () -> closed, timeouts.request());
+        this.readBarrier = readBarrier;
         this.registry = registry;
         this.network = network;
         this.queries = queries;

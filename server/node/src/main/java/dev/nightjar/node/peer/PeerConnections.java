@@ -76,14 +76,6 @@ public final class PeerConnections implements PeerNetwork {
     };
 
     /**
-     * This member.
-     *
-     * @param clusterId the cluster that peers must belong to
-     * @param clock the wall clock that keepalives report
-     */
-    public record Local(long clusterId, MemberId member, InstantSource clock) {}
-
-    /**
      * The limits of each stream.
      *
      * @param deadPeerTimeout how long a peer may be silent before its connection is considered dead
@@ -95,12 +87,16 @@ public final class PeerConnections implements PeerNetwork {
     /**
      * Creates the network and starts connecting to the members in {@code addressBook}.
      *
+     * @param clusterId the cluster that peers must belong to
+     * @param clock the wall clock that keepalives report
      * @param eventLoops the peer event loop, on which the peer port must run too
      * @param lookupExecutor runs blocking DNS lookups
      * @param tls supplies the TLS context for each new connection to a secure URL
      */
     public PeerConnections(
-            Local local,
+            long clusterId,
+            MemberId self,
+            InstantSource clock,
             AddressBook addressBook,
             EventLoops eventLoops,
             Limits limits,
@@ -110,7 +106,7 @@ public final class PeerConnections implements PeerNetwork {
         if (eventLoops.all().size() != 1) {
             throw new IllegalArgumentException("the peer network needs exactly one event loop");
         }
-        this.self = local.member();
+        this.self = self;
         this.addressBook = addressBook;
         this.eventLoop = eventLoops.all().getFirst();
         this.observer = observer;
@@ -128,7 +124,7 @@ public final class PeerConnections implements PeerNetwork {
             services.put(
                     channel,
                     new ChannelService(
-                            local.clusterId(),
+                            clusterId,
                             self,
                             channel,
                             addressBook,
@@ -138,13 +134,13 @@ public final class PeerConnections implements PeerNetwork {
                             freeChunkBytes));
         }
         dialer = new PeerDialer(
-                new PeerProtocol.Sender(local.clusterId(), self),
+                new PeerProtocol.Sender(clusterId, self),
                 addressBook,
                 client,
                 tls,
                 service(PeerChannel.CONTROL)::addressOf,
                 limits.maxPendingBytes(),
-                local.clock());
+                clock);
         tickTask = eventLoop.scheduleWithFixedDelay(this::tick, 0, RemotePeer.TICK_MILLIS, TimeUnit.MILLISECONDS);
     }
 

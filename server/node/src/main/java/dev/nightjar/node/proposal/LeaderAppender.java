@@ -7,7 +7,6 @@ package dev.nightjar.node.proposal;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.Proposal;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
-import dev.nightjar.node.proposal.Proposer.Clocks;
 import dev.nightjar.state.ApiError;
 import dev.nightjar.state.apply.CommandCodec;
 import dev.nightjar.state.apply.LeaseEntry;
@@ -77,10 +76,10 @@ final class LeaderAppender {
         }
     }
 
-    LeaderAppender(Consensus consensus, Clocks clocks, Executor callbackExecutor) {
+    LeaderAppender(Consensus consensus, Lessor lessor, ClusterClock clock, Executor callbackExecutor) {
         this.consensus = consensus;
-        this.lessor = clocks.lease();
-        this.clock = clocks.wall();
+        this.lessor = lessor;
+        this.clock = clock;
         this.callbackExecutor = callbackExecutor;
     }
 

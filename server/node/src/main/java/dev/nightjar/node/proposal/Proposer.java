@@ -41,12 +41,6 @@ public final class Proposer {
     /** The election timeout, and how long a request may wait for Raft. */
     public record Timeouts(Duration election, Duration request) {}
 
-    /** The sources of an entry's times. */
-    public record Clocks(Lessor lease, ClusterClock wall) {}
-
-    /** @param bytesInFlight the limit on data writes that are in flight */
-    public record Limits(Timeouts timeouts, long bytesInFlight) {}
-
     /** Restricts writes while the disk is full or nearly full. Thread-safe. */
     public interface SpaceGuard {
         /** Returns how many bytes of entries may be in flight without overflowing the disk. */
@@ -62,26 +56,28 @@ public final class Proposer {
     /**
      * Creates the proposer and starts to accept entries that other members forward.
      *
-     *
      * @param callbackExecutor runs failure callbacks
+     * @param maxBytesInFlight the limit on data writes that are in flight
      */
     public Proposer(
             PendingProposals pending,
             Consensus consensus,
-            Clocks clocks,
+            Lessor lessor,
+            ClusterClock clock,
             PeerNetwork network,
             Executor callbackExecutor,
             ScheduledExecutorService ticker,
-            Limits limits,
+            Timeouts timeouts,
+            long maxBytesInFlight,
             SpaceGuard spaceGuard) {
-        this.timeouts = limits.timeouts();
+        this.timeouts = timeouts;
         this.spaceGuard = spaceGuard;
-        this.appender = new LeaderAppender(consensus, clocks, callbackExecutor);
+        this.appender = new LeaderAppender(consensus, lessor, clock, callbackExecutor);
         this.pending = pending;
         this.router = new ProposalRouter(pending, consensus, appender, network, System::nanoTime, timeouts.request());
 
         for (ProposalClass proposalClass : ProposalClass.values()) {
-            long maxBytes = proposalClass.maxBytesInFlight(limits.bytesInFlight());
+            long maxBytes = proposalClass.maxBytesInFlight(maxBytesInFlight);
             batchers.put(
                     proposalClass,
                     new ProposalBatcher(

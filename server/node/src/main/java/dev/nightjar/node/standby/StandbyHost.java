@@ -25,7 +25,9 @@ public record StandbyHost(
         Registries registries,
         RaftStatus raft,
         WritePath writes,
-        Limits limits,
+        long quotaBytes,
+        ResourceBudget budget,
+        DiskReserve disk,
         Path directory,
         String etcdVersion,
         LongSupplier clock)
@@ -33,8 +35,6 @@ public record StandbyHost(
 
     /** A snapshot takes space in the log, as a staged file, and in the store, besides the download. */
     private static final int SNAPSHOT_COPIES = 3;
-
-    public record Limits(long quotaBytes, ResourceBudget budget, DiskReserve disk) {}
 
     @Override
     public long clusterId() {
@@ -58,24 +58,24 @@ public record StandbyHost(
         if (!registries.alarms().all().isEmpty()) {
             return "the standby has an alarm";
         }
-        if (store.sizeInUseBytes() >= limits.quotaBytes) {
+        if (store.sizeInUseBytes() >= quotaBytes) {
             return "the standby has reached --quota-backend-bytes";
         }
-        return limits.disk.isInUse()
+        return disk.isInUse()
                 ? "the standby's disk is full"
                 : raft.stateLimit().errors().isEmpty() ? null : "the standby has reached its memory limit";
     }
 
     @Override
     public @Nullable String checkCapacity(long bytes, StateSize state) {
-        if (bytes >= limits.quotaBytes) {
+        if (bytes >= quotaBytes) {
             return "it has " + bytes + " bytes, more than --quota-backend-bytes";
         }
-        if (limits.disk.sampledUsableBytes() / SNAPSHOT_COPIES < bytes) {
+        if (disk.sampledUsableBytes() / SNAPSHOT_COPIES < bytes) {
             return "loading it needs " + Math.ceilDiv((SNAPSHOT_COPIES + 1) * bytes, 1 << 20)
                     + " MiB of free disk space";
         }
-        return limits.budget.checkImport(state);
+        return budget.checkImport(state);
     }
 
     @Override

@@ -70,9 +70,9 @@ final class MemberInitializerTest {
                         MemberDisk.REAL,
                         TestNodes.NO_OBSERVERS)) {
             assertThat(node.raft.identity()).isEqualTo(SELF);
-            assertThat(node.registries.members().all()).containsAll(MEMBERS);
-            node.publish(List.of()).get();
-            assertThat(node.registries.members().all()).isEqualTo(MEMBERS);
+            assertThat(node.state.registries.members().all()).containsAll(MEMBERS);
+            node.membership.publish(List.of()).get();
+            assertThat(node.state.registries.members().all()).isEqualTo(MEMBERS);
         }
     }
 

@@ -48,7 +48,7 @@ class HashExchangeTest {
         byte[] body = switch (type) {
             case COMPACTION ->
                 CompactionRequest.newBuilder()
-                        .setRevision(node.store.publishedRevision() - random.nextInt(3))
+                        .setRevision(node.state.store.publishedRevision() - random.nextInt(3))
                         .build()
                         .toByteArray();
             case PUT ->
@@ -59,7 +59,7 @@ class HashExchangeTest {
                         .toByteArray();
             default -> DeleteRangeRequest.newBuilder().setKey(key).build().toByteArray();
         };
-        node.writes.submit(type, body, result -> {
+        node.replication.writes.submit(type, body, result -> {
             if (written.incrementAndGet() < WRITES) {
                 write(node, random);
             }
@@ -71,10 +71,12 @@ class HashExchangeTest {
                 .map(cluster::node)
                 .map(node -> new HashExchange(
                         node.raft.identity().memberId(),
-                        node.store,
-                        node.registries.members(),
-                        node.queries,
-                        node.admin))
+                        node.state.store,
+                        node.state.registries.members(),
+                        node.replication.queries,
+                        node.threads.hashes,
+                        node.maintenance::isClosing,
+                        node.maintenance.observer))
                 .toList();
     }
 
@@ -100,7 +102,7 @@ class HashExchangeTest {
                 Node node = cluster.node(ThreeNodeCluster.ALL.get(i % 3));
                 HashExchange exchange = exchanges.get(i % 3);
                 computed += compare(exchange, exchange.localHash(0).join(), Topic.HASH);
-                for (KvHash hash : node.store.compaction().hashes()) {
+                for (KvHash hash : node.state.store.compaction().hashes()) {
                     stored += compare(exchange, hash, Topic.COMPACTION_HASH);
                 }
             }

@@ -34,7 +34,7 @@ class VersionMonitorTest {
         monitors.put(
                 member,
                 new VersionMonitor(
-                        node.raft, node.registries, node.queries, node.writes, node.stopped()::complete, version));
+                        node.raft, node.state.registries, node.replication.queries, node.replication.writes, node.stopped()::complete, version));
     }
 
     /** Runs one check on every member and waits for the leader's queries to finish. */
@@ -45,7 +45,7 @@ class VersionMonitorTest {
     }
 
     private static ClusterVersion version(ThreeNodeCluster cluster, MemberId member) {
-        return cluster.node(member).registries.version();
+        return cluster.node(member).state.registries.version();
     }
 
     private void awaitVersion(ThreeNodeCluster cluster, String version) {
@@ -58,7 +58,7 @@ class VersionMonitorTest {
 
     private static void downgrade(Node node, String target) {
         CompletableFuture<Void> done = new CompletableFuture<>();
-        node.writes.submit(
+        node.replication.writes.submit(
                 CommandType.DOWNGRADE,
                 DowngradeRequest.newBuilder()
                         .setAction(DowngradeAction.ENABLE)

@@ -13,6 +13,7 @@ import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.WriteTxn;
 import dev.nightjar.mvcc.storage.engine.SegmentLog;
 import dev.nightjar.node.TestNodes;
+import dev.nightjar.node.admission.QuotaUsage;
 import dev.nightjar.node.maintenance.CompactionWaiters.CompactionWaiter;
 import dev.nightjar.node.proposal.ManualScheduler;
 import dev.nightjar.node.testing.TestStore;

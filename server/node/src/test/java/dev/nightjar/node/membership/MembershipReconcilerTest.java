@@ -32,6 +32,7 @@ final class MembershipReconcilerTest {
             Member member = Member.newBuilder().setID(removed.value()).build();
             CompletableFuture<Result> result = new CompletableFuture<>();
             cluster.node(removed)
+                    .replication
                     .writes
                     .submit(
                             CommandType.MEMBER_CHANGE,
@@ -40,7 +41,7 @@ final class MembershipReconcilerTest {
             assertThat(result.get()).isInstanceOf(Result.MembersChanged.class);
 
             Node successor = cluster.node(cluster.awaitLeader(removed));
-            ThreeNodeCluster.await(() -> !successor.consensus.membership().isRequired(removed));
+            ThreeNodeCluster.await(() -> !successor.replication.consensus.membership().isRequired(removed));
         }
     }
 }

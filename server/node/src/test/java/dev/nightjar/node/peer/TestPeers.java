@@ -75,7 +75,7 @@ public final class TestPeers implements AddressBook, AutoCloseable {
      */
     public Peer start(long cluster, MemberId id, @Nullable WireTls port, Supplier<SslContext> tls) throws Exception {
         var network = new PeerConnections(
-                new PeerConnections.Local(cluster, id, InstantSource.system()),
+                cluster, id, InstantSource.system(),
                 this,
                 loops,
                 new PeerConnections.Limits(deadPeerTimeout, 64 << 20, 256 << 20),

@@ -8,15 +8,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Proposal;
-import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.RevisionTimes;
 import dev.nightjar.node.TestNodes;
 import dev.nightjar.node.proposal.ProposalBatch.State;
 import dev.nightjar.state.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.state.apply.CommandType;
 import dev.nightjar.state.apply.Result;
-import dev.nightjar.state.lease.LeaseTable;
-import dev.nightjar.state.lease.Lessor;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -58,11 +55,9 @@ public final class ManualProposer {
         return PendingWrite.encodeEntry(batch.origin(), batch.writes());
     }
 
-    static Proposer.Clocks clocks(MvccStore store) {
-        return new Proposer.Clocks(
-                new Lessor(store, new LeaseTable()),
-                new ClusterClock(
-                        new MemberId(1), InstantSource.system(), List::of, TestNodes.noNetwork(), RevisionTimes::new));
+    static ClusterClock clock() {
+        return new ClusterClock(
+                new MemberId(1), InstantSource.system(), List::of, TestNodes.noNetwork(), RevisionTimes::new);
     }
 
     /** Returns an entry with one put that no write waits for. */

@@ -15,6 +15,8 @@ import dev.nightjar.state.ApiError;
 import dev.nightjar.state.apply.CommandCodec;
 import dev.nightjar.state.apply.CommandType;
 import dev.nightjar.state.apply.Result;
+import dev.nightjar.state.lease.LeaseTable;
+import dev.nightjar.state.lease.Lessor;
 import dev.nightjar.wire.testing.Polling;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -184,11 +186,11 @@ final class ProposalBatcherTest {
         Proposer proposer = new Proposer(
                 proposals,
                 new LogModel(Runnable::run).member(0),
-                ManualProposer.clocks(store),
+                new Lessor(store, new LeaseTable()), ManualProposer.clock(),
                 TestNodes.noNetwork(),
                 Runnable::run,
                 timer,
-                new Proposer.Limits(new Proposer.Timeouts(Duration.ofSeconds(1), Duration.ofSeconds(7)), 128 << 20),
+                new Proposer.Timeouts(Duration.ofSeconds(1), Duration.ofSeconds(7)), 128 << 20,
                 spaceGuard);
         byte[] body = new byte[40_000];
         for (CommandType type : List.of(CommandType.LEASE_GRANT, CommandType.PUT, CommandType.ALARM)) {

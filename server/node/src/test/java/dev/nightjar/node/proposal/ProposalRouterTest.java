@@ -19,6 +19,8 @@ import dev.nightjar.state.apply.CommandCodec.EntryOrigin;
 import dev.nightjar.state.apply.CommandType;
 import dev.nightjar.state.apply.Result;
 import dev.nightjar.state.auth.Caller;
+import dev.nightjar.state.lease.LeaseTable;
+import dev.nightjar.state.lease.Lessor;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -80,7 +82,7 @@ final class ProposalRouterTest {
             router = new ProposalRouter(
                     proposals,
                     log,
-                    new LeaderAppender(log, ManualProposer.clocks(store), deferred::add),
+                    new LeaderAppender(log, new Lessor(store, new LeaseTable()), ManualProposer.clock(), deferred::add),
                     this,
                     () -> nowNanos,
                     TIMEOUT);

@@ -6,15 +6,16 @@ package dev.nightjar.services.admin;
 
 import com.google.protobuf.MessageLite;
 import dev.nightjar.config.Version;
+import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.mvcc.FutureRevisionException;
 import dev.nightjar.mvcc.KvHash;
 import dev.nightjar.mvcc.RevisionCompactedException;
-import dev.nightjar.node.MemberAdmin;
 import dev.nightjar.node.RaftStatus;
 import dev.nightjar.node.ReadPath;
 import dev.nightjar.node.WritePath;
+import dev.nightjar.node.maintenance.Defragmenter;
 import dev.nightjar.node.maintenance.MaintenanceObserver;
 import dev.nightjar.node.proposal.PendingWrite;
 import dev.nightjar.proto.etcdserverpb.AlarmMember;
@@ -56,6 +57,7 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -83,7 +85,11 @@ public final class MaintenanceServer implements MethodRegistry.Service {
     /** Adds warnings to the errors of a status. They are optional because Cluster API takes any error for a failure. */
     private static final String WARNINGS_HEADER = "nightjar-warnings";
 
-    private final MemberAdmin admin;
+    private final Defragmenter defragmenter;
+    private final Consensus consensus;
+    private final long reportedQuotaBytes;
+    private final Executor hashExecutor;
+    private final BooleanSupplier closing;
     private final ReadPath reads;
     private final HashCoalescer hashes;
     private final WritePath writes;
@@ -94,22 +100,35 @@ public final class MaintenanceServer implements MethodRegistry.Service {
     private final Duration maxThrottleDelay;
     private final CallSemaphore snapshots = new CallSemaphore(MAX_CONCURRENT_SNAPSHOTS);
 
-    /** @param maxThrottleDelay the longest delay between two steps of a snapshot while clients write */
+    /**
+     * @param reportedQuotaBytes -1 if there is no quota
+     * @param closing whether the member is shutting down, which aborts a hash
+     * @param maxThrottleDelay the longest delay between two steps of a snapshot while clients write
+     */
     public MaintenanceServer(
-            MemberAdmin admin,
+            Defragmenter defragmenter,
+            Consensus consensus,
+            long reportedQuotaBytes,
+            Executor hashExecutor,
+            BooleanSupplier closing,
+            MaintenanceObserver observer,
             ReadPath reads,
             WritePath writes,
             RaftStatus raft,
             Registries registries,
             HeaderWriter headers,
             Duration maxThrottleDelay) {
-        this.admin = admin;
+        this.defragmenter = defragmenter;
+        this.consensus = consensus;
+        this.reportedQuotaBytes = reportedQuotaBytes;
+        this.hashExecutor = hashExecutor;
+        this.closing = closing;
         this.reads = reads;
         this.hashes = new HashCoalescer(reads.store()::hash);
         this.writes = writes;
         this.raft = raft;
         this.registries = registries;
-        this.observer = admin.observer();
+        this.observer = observer;
         this.headers = headers;
         this.maxThrottleDelay = maxThrottleDelay;
     }
@@ -143,7 +162,7 @@ public final class MaintenanceServer implements MethodRegistry.Service {
                 .setVersion(Version.ETCD)
                 .setDbSize(reads.store().sizeBytes())
                 .setDbSizeInUse(reads.store().sizeInUseBytes())
-                .setDbSizeQuota(admin.reportedQuotaBytes())
+                .setDbSizeQuota(reportedQuotaBytes)
                 .setLeader(leader == null ? 0 : leader.value())
                 .setRaftIndex(status.committedIndex())
                 .setRaftTerm(status.term())
@@ -227,7 +246,7 @@ public final class MaintenanceServer implements MethodRegistry.Service {
             long revision = reads.store().publishedRevision();
             call.limitRetention(() -> reads.store().retentionAt(revision));
         }
-        BooleanSupplier canceled = () -> aborted.get() || admin.closing().getAsBoolean();
+        BooleanSupplier canceled = () -> aborted.get() || closing.getAsBoolean();
         Supplier<Runnable> work = () -> {
             try {
                 if (canceled.getAsBoolean()) {
@@ -246,19 +265,19 @@ public final class MaintenanceServer implements MethodRegistry.Service {
                 return () -> call.failInternal(e);
             }
         };
-        if (!CallTasks.tryOffload(call.raw(), admin.hashExecutor(), work)) {
+        if (!CallTasks.tryOffload(call.raw(), hashExecutor, work)) {
             call.fail(rejectionError());
         }
     }
 
     private ApiError rejectionError() {
-        return admin.closing().getAsBoolean() ? ApiError.STOPPED : ApiError.TOO_MANY_REQUESTS;
+        return closing.getAsBoolean() ? ApiError.STOPPED : ApiError.TOO_MANY_REQUESTS;
     }
 
     /** Responds, without a header as in etcd, once the disk space has been freed. */
     private void defragment(UnaryCall call) {
         LOG.info("starting defragment");
-        admin.defragmenter().defragment(failure -> {
+        defragmenter.defragment(failure -> {
             if (failure != null) {
                 LOG.atWarn().addKeyValue("error", failure.toString()).log("failed to defragment");
                 Status status = failure instanceof RejectedExecutionException
@@ -296,7 +315,7 @@ public final class MaintenanceServer implements MethodRegistry.Service {
                 var _ = call.eventLoop().schedule(finish, FAILED_TRANSFER_DELAY_MILLIS, TimeUnit.MILLISECONDS);
             }
         };
-        var _ = admin.consensus().transferLeadership(target).whenCompleteAsync(onComplete, call.eventLoop());
+        var _ = consensus.transferLeadership(target).whenCompleteAsync(onComplete, call.eventLoop());
     }
 
     /** The target may have become the leader anyway, such as through a concurrent request. */
@@ -349,7 +368,7 @@ public final class MaintenanceServer implements MethodRegistry.Service {
                 new ChunkSender.Readers(reads.executor(), 1),
                 () -> StoreBackup.take(reads.store(), registries),
                 MinReadRate.DEFAULT,
-                new SnapshotCall.Shared(snapshots, observer::onBackupSent),
+                snapshots, observer::onBackupSent,
                 maxThrottleDelay,
                 reads.store()::publishedRevision);
     }

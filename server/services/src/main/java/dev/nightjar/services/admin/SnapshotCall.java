@@ -7,7 +7,7 @@ package dev.nightjar.services.admin;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.nightjar.base.Throttle;
 import dev.nightjar.mvcc.Retention;
-import dev.nightjar.node.maintenance.RetentionLimiter.Registration;
+import dev.nightjar.node.admission.RetentionLimiter.Registration;
 import dev.nightjar.proto.etcdserverpb.SnapshotRequest;
 import dev.nightjar.proto.etcdserverpb.SnapshotResponse;
 import dev.nightjar.services.Authorization;
@@ -62,17 +62,11 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
     static final Status BLOCKS_OTHERS = Status.RESOURCE_EXHAUSTED.withDescription(
             "etcdserver: the snapshot was read too slowly, other clients wait for the end of it");
 
-    /**
-     * What the snapshots of a member share.
-     *
-     * @param onComplete receives the duration of a successful call, in nanoseconds
-     */
-    record Shared(CallSemaphore permits, LongConsumer onComplete) {}
-
     private final ChunkSender sender;
     private final Registration registration;
     private final Supplier<StoreBackup> source;
-    private final Shared shared;
+    private final CallSemaphore permits;
+    private final LongConsumer onComplete;
     private final MinReadRate minReadRate;
     private final Throttle throttle;
     private final LongSupplier revision;
@@ -95,6 +89,8 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
 
     /**
      * @param source opens the backup, on a reader thread
+     * @param permits shared by all snapshots of the member
+     * @param onComplete receives the duration of a successful call, in nanoseconds
      * @param revision the store's current revision, by which the throttle detects writes
      */
     SnapshotCall(
@@ -103,7 +99,8 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
             ChunkSender.Readers readers,
             Supplier<StoreBackup> source,
             MinReadRate minReadRate,
-            Shared shared,
+            CallSemaphore permits,
+            LongConsumer onComplete,
             Duration maxThrottleDelay,
             LongSupplier revision) {
         super(call, authorization, SnapshotRequest.parser(), "a snapshot");
@@ -111,7 +108,8 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
         this.registration = authorization.limitRetention(this::retention, () -> finish(ChunkedResponse.TOO_SLOW));
         registration.markNotResumable();
         this.source = source;
-        this.shared = shared;
+        this.permits = permits;
+        this.onComplete = onComplete;
         this.minReadRate = minReadRate;
         this.throttle = new Throttle(THROTTLE_DELAY_FACTOR, maxThrottleDelay);
         this.revision = revision;
@@ -119,12 +117,12 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
 
     @Override
     protected void onRequest(SnapshotRequest request) {
-        shared.permits.acquire(call, this::start);
+        permits.acquire(call, this::start);
     }
 
     private void start() {
         if (isClosed()) {
-            shared.permits.release();
+            permits.release();
             return;
         }
         rateMonitor = minReadRate.monitor(call, () -> sentBytes, this::onTooSlow);
@@ -144,10 +142,10 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
         sender.close();
         if (rateMonitor != null) {
             rateMonitor.cancel(false);
-            shared.permits.release();
+            permits.release();
         }
         if (ok) {
-            shared.onComplete.accept(System.nanoTime() - startNanos);
+            onComplete.accept(System.nanoTime() - startNanos);
         }
     }
 
@@ -263,7 +261,7 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
         if (sender.isBusy()) {
             return; // the server is the bottleneck, not the client
         }
-        if (shared.permits.hasWaiters()) {
+        if (permits.hasWaiters()) {
             finish(BLOCKS_OTHERS);
         }
     }

@@ -70,9 +70,6 @@ public final class AuthServer implements MethodRegistry.Service {
 
     private final RequestSizeLimit sizeLimit;
 
-    /** How and where passwords are hashed. */
-    public record Passwords(PasswordHasher hasher, Executor workers) {}
-
     public AuthServer(
             ReadPath reads,
             WritePath writes,
@@ -80,7 +77,8 @@ public final class AuthServer implements MethodRegistry.Service {
             HeaderWriter headers,
             RequestObserver observer,
             TokenProvider tokens,
-            Passwords passwords,
+            PasswordHasher passwords,
+            Executor passwordExecutor,
             RequestSizeLimit sizeLimit) {
         this.reads = reads;
         this.writes = writes;
@@ -88,8 +86,8 @@ public final class AuthServer implements MethodRegistry.Service {
         this.headers = headers;
         this.observer = observer;
         this.tokens = tokens;
-        this.passwords = passwords.hasher();
-        this.workers = new FairExecutor(passwords.workers());
+        this.passwords = passwords;
+        this.workers = new FairExecutor(passwordExecutor);
         this.sizeLimit = sizeLimit;
     }
 

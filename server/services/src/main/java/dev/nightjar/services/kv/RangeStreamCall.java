@@ -11,7 +11,7 @@ import dev.nightjar.mvcc.ReadEstimate;
 import dev.nightjar.mvcc.Retention;
 import dev.nightjar.mvcc.RevisionCompactedException;
 import dev.nightjar.node.ReadPath;
-import dev.nightjar.node.maintenance.RetentionLimiter.Registration;
+import dev.nightjar.node.admission.RetentionLimiter.Registration;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.services.Authorization;
 import dev.nightjar.services.ChunkSender;

@@ -9,7 +9,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import dev.nightjar.node.RaftStatus;
 import dev.nightjar.node.ReadPath;
 import dev.nightjar.node.WritePath;
-import dev.nightjar.node.maintenance.StateGrowth;
+import dev.nightjar.node.admission.StateGrowth;
 import dev.nightjar.node.proposal.LeaseBatcher;
 import dev.nightjar.node.proposal.LeaseRouter;
 import dev.nightjar.proto.etcdserverpb.LeaseGrantRequest;

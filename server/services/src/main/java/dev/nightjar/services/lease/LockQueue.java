@@ -17,7 +17,7 @@ import dev.nightjar.mvcc.RangeResult;
 import dev.nightjar.node.ReadPath;
 import dev.nightjar.node.WatchShards;
 import dev.nightjar.node.WritePath;
-import dev.nightjar.node.maintenance.StateGrowth;
+import dev.nightjar.node.admission.StateGrowth;
 import dev.nightjar.node.proposal.PendingWrite;
 import dev.nightjar.proto.etcdserverpb.Compare;
 import dev.nightjar.proto.etcdserverpb.DeleteRangeRequest;

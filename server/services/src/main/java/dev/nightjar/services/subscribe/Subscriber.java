@@ -6,7 +6,7 @@ package dev.nightjar.services.subscribe;
 
 import dev.nightjar.mvcc.ReadView;
 import dev.nightjar.node.ReadPath;
-import dev.nightjar.node.maintenance.RetentionLimiter.Registration;
+import dev.nightjar.node.admission.RetentionLimiter.Registration;
 import dev.nightjar.proto.v1.Reset;
 import dev.nightjar.services.Authorization;
 import dev.nightjar.services.ChunkSender;

@@ -5,7 +5,7 @@
 package dev.nightjar.services.watch;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-import dev.nightjar.node.maintenance.RetentionLimiter.Registration;
+import dev.nightjar.node.admission.RetentionLimiter.Registration;
 import dev.nightjar.proto.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.proto.etcdserverpb.WatchRequest;
 import dev.nightjar.services.Authorization;

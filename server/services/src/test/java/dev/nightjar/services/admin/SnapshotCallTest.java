@@ -82,7 +82,7 @@ final class SnapshotCallTest {
                 new ChunkSender.Readers(work::add, 1),
                 () -> StoreBackup.take(store, new Registries(store, leases, LoginListener.NONE)),
                 minReadRate,
-                new SnapshotCall.Shared(permits, _ -> {}),
+                permits, _ -> {},
                 Throttle.DEFAULT_MAX_DELAY,
                 store::publishedRevision);
     }

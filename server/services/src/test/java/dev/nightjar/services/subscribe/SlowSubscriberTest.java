@@ -11,7 +11,7 @@ import static dev.nightjar.services.subscribe.TestSubscription.events;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.mvcc.Retention;
-import dev.nightjar.node.maintenance.RetentionLimiter;
+import dev.nightjar.node.admission.RetentionLimiter;
 import dev.nightjar.proto.etcdserverpb.WatchGrpc;
 import dev.nightjar.proto.etcdserverpb.WatchRequest;
 import dev.nightjar.proto.etcdserverpb.WatchResponse;
@@ -79,7 +79,7 @@ final class SlowSubscriberTest {
 
             member.compact(revision, true);
 
-            assertThat(member.node.store.pinnedRevisions()).isZero();
+            assertThat(member.node.state.store.pinnedRevisions()).isZero();
             assertThat(describe(subscription.readTo(revision)))
                     .hasSizeLessThanOrEqualTo(3)
                     .endsWith("reset COMPACTED", "synced @" + revision);
@@ -119,7 +119,7 @@ final class SlowSubscriberTest {
 
             member.compact(revision, true);
 
-            assertThat(member.node.store.pinnedRevisions()).isZero();
+            assertThat(member.node.state.store.pinnedRevisions()).isZero();
         }
     }
 
@@ -163,12 +163,12 @@ final class SlowSubscriberTest {
         try (TestMember member = new TestMember(directory, PATIENT, 32 << 20)) {
             InProcessResponses watch = holdDeletedFiles(member);
             CompletableFuture<Boolean> limitEnforced = new CompletableFuture<>();
-            var _ = member.node.retentionLimiter.register(
+            var _ = member.node.state.retentionLimiter.register(
                     Runnable::run,
                     () -> new RetentionLimiter.Client("test", "", "a resumable reader of the same files"),
-                    () -> new Retention(0, member.node.store.deletedBytes()),
+                    () -> new Retention(0, member.node.state.store.deletedBytes()),
                     () -> limitEnforced.complete(true));
-            Polling.await().until(() -> limitEnforced.isDone() || member.node.store.deletedBytes() == 0);
+            Polling.await().until(() -> limitEnforced.isDone() || member.node.state.store.deletedBytes() == 0);
 
             WatchResponse fragment;
             do {
@@ -177,7 +177,7 @@ final class SlowSubscriberTest {
                 fragment = WatchResponse.parseFrom(message);
                 assertThat(fragment.getEventsList()).isNotEmpty().allMatch(event -> event.hasPrevKv());
             } while (fragment.getFragment());
-            Polling.await().until(() -> member.node.store.deletedBytes() == 0);
+            Polling.await().until(() -> member.node.state.store.deletedBytes() == 0);
         }
     }
 
@@ -186,7 +186,7 @@ final class SlowSubscriberTest {
         try (TestMember member = new TestMember(directory, PATIENT, 32 << 20)) {
             List<InProcessResponses> watches = List.of(holdDeletedFiles(member), holdDeletedFiles(member));
 
-            Polling.await().until(() -> member.node.store.deletedBytes() < 32 << 20);
+            Polling.await().until(() -> member.node.state.store.deletedBytes() < 32 << 20);
             InProcessResponses watch = watches.getFirst();
             Polling.await().until(() -> watch.poll() == null && watch.status() != null);
             assertThat(String.valueOf(watch.status())).contains("UNAVAILABLE", "read too slowly");
@@ -220,7 +220,7 @@ final class SlowSubscriberTest {
             member.fill("a", 2000, 1000);
             TestSubscription subscription = member.subscribe(prefixes("a"));
             subscription.next();
-            assertThat(member.node.store.pinnedRevisions()).isOne();
+            assertThat(member.node.state.store.pinnedRevisions()).isOne();
 
             subscription.responses.cancel();
 
@@ -261,7 +261,7 @@ final class SlowSubscriberTest {
                 member.compact(revision, true);
                 member.defragment();
             }
-            Polling.await().until(() -> member.node.reads.store().deletedBytes() <= 8 << 20);
+            Polling.await().until(() -> member.node.replication.reads.store().deletedBytes() <= 8 << 20);
             subscription.responses.setPaused(false);
 
             assertThat(describe(subscription.next())).isEqualTo("reset COMPACTED");
@@ -287,7 +287,7 @@ final class SlowSubscriberTest {
             member.compact(first, true);
             member.defragment(); // moves the previous value, so that only the index finds it
             // Until the history from before that compaction is released, it has the value at its old address.
-            Polling.await().until(() -> member.node.store.deletedBytes() == 0);
+            Polling.await().until(() -> member.node.state.store.deletedBytes() == 0);
             member.compact(revision, true);
             member.defragment();
 

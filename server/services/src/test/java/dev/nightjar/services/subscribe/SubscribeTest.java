@@ -77,7 +77,7 @@ final class SubscribeTest {
                 .extracting(response -> response.getResumeToken().isEmpty())
                 .containsExactly(true, true, false);
         assertThat(describe(subscription.next())).isEqualTo("changes c=2 ab=2 @3");
-        assertThat(member.node.store.pinnedRevisions()).isZero();
+        assertThat(member.node.state.store.pinnedRevisions()).isZero();
     }
 
     @Test
@@ -153,7 +153,7 @@ final class SubscribeTest {
                     .setAlarm(AlarmType.CORRUPT)
                     .build();
             CompletableFuture<Result> applied = new CompletableFuture<>();
-            member.node.writes.submit(CommandType.ALARM, request.toByteArray(), applied::complete);
+            member.node.replication.writes.submit(CommandType.ALARM, request.toByteArray(), applied::complete);
             assertThat(applied.join()).isInstanceOf(Result.Alarms.class);
         }
         member.put("a", "1");
@@ -367,7 +367,7 @@ final class SubscribeTest {
 
         assertThat(status.getCode()).isEqualTo(Status.Code.UNAVAILABLE);
         assertThat(status.getDescription()).contains("no memory for more streams");
-        assertThat(member.node.store.pinnedRevisions()).isZero();
+        assertThat(member.node.state.store.pinnedRevisions()).isZero();
     }
 
     @Test

@@ -15,6 +15,7 @@ import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.node.AutomaticActionObserver;
 import dev.nightjar.node.Node;
+import dev.nightjar.node.NodeObservers;
 import dev.nightjar.node.NodeSettings;
 import dev.nightjar.node.ReadPath;
 import dev.nightjar.node.TestNodes;
@@ -104,7 +105,7 @@ final class TestMember implements AutoCloseable {
                 SecureRandom::new,
                 System::nanoTime,
                 InstantSource.system());
-        Node.Observers observers = new Node.Observers(
+        NodeObservers observers = new NodeObservers(
                 LogObserver.NONE,
                 WatchObserver.NONE,
                 MaintenanceObserver.NONE,
@@ -113,22 +114,22 @@ final class TestMember implements AutoCloseable {
                 AutomaticActionObserver.NONE);
         node = Node.start(
                 settings(directory, quotaBytes), loops.all(), TestNodes.noNetwork(), MemberDisk.REAL, observers);
-        node.publish(List.of()).join();
-        ReadPath reads = node.reads;
-        WatchShards shards = node.watchShards;
-        Registries registries = node.registries;
+        node.membership.publish(List.of()).join();
+        ReadPath reads = node.replication.reads;
+        WatchShards shards = node.state.watchShards;
+        Registries registries = node.state.registries;
         Supplier<AuthView> authView = registries.auth()::view;
         HeaderWriter headers = new HeaderWriter(CLUSTER_ID, SELF.value(), node.raft::term);
         RequestObserver observer = new NoopRequestObserver();
         RequestSizeLimit sizeLimit = new RequestSizeLimit(SELF.value(), MAX_REQUEST_BYTES);
-        var passwords = new AuthServer.Passwords(new PasswordHasher(4, SecureRandom::new), node.threads.passwords);
+        var passwords = new PasswordHasher(4, SecureRandom::new);
         Map<String, RawHandler> handlers = new MethodRegistry(
                         new CallInterceptor(() -> false, _ -> true, (_, _) -> {}),
                         new Authenticator(registries, node.raft, reads.barrier(), tokens, false, null),
-                        node.retentionLimiter,
+                        node.state.retentionLimiter,
                         Duration.ofHours(1))
-                .add(new KvServer(reads, node.writes, node.raft, authView, headers, observer, sizeLimit, 10_000))
-                .add(new AuthServer(reads, node.writes, authView, headers, observer, tokens, passwords, sizeLimit))
+                .add(new KvServer(reads, node.replication.writes, node.raft, authView, headers, observer, sizeLimit, 10_000))
+                .add(new AuthServer(reads, node.replication.writes, authView, headers, observer, tokens, passwords, node.threads.passwords, sizeLimit))
                 .add(new WatchServer(shards, headers, observer))
                 .add(new SubscriptionServer(reads, shards, registries, observer, MAX_REQUEST_BYTES, minReadRate))
                 .handlers();
@@ -272,15 +273,15 @@ final class TestMember implements AutoCloseable {
         call(
                 KVGrpc.getCompactMethod(),
                 CompactionRequest.newBuilder().setRevision(revision).setPhysical(physical));
-        if (physical && node.store.compaction().indexCompactedRevision() < revision) {
-            Polling.await().until(() -> node.store.compaction().indexCompactedRevision() >= revision);
+        if (physical && node.state.store.compaction().indexCompactedRevision() < revision) {
+            Polling.await().until(() -> node.state.store.compaction().indexCompactedRevision() >= revision);
         }
     }
 
     /** Removes the records that compaction has dropped from the files. */
     void defragment() {
         CompletableFuture<@Nullable Exception> failure = new CompletableFuture<>();
-        node.admin.defragmenter().defragment(failure::complete);
+        node.maintenance.defragmenter.defragment(failure::complete);
         assertThat(failure.join()).isNull();
     }
 

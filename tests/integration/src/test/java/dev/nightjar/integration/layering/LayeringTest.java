@@ -275,6 +275,18 @@ Map.entry("embedded", List.of("member")));
     }
 
     @Test
+    void only_the_wiring_depends_on_the_parts_of_the_node() {
+        String parts = "Node(State|Replication|Membership|Maintenance)";
+        noClasses()
+                .that()
+                .haveNameNotMatching(".*\\.(" + parts + "|Node|ServerStartup|NightjarServer|ClientServices)(\\$.*)?")
+                .should()
+                .dependOnClassesThat()
+                .haveNameMatching("dev\\.nightjar\\..*\\." + parts)
+                .check(ALL);
+    }
+
+    @Test
     void only_the_wiring_depends_on_the_node() {
         noClasses()
                 .that()

@@ -9,7 +9,6 @@ import dev.nightjar.consensus.Transport;
 import dev.nightjar.consensus.Transport.Channel;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 
 /**
  * The two requests of the read barrier, which JRaft never sees. Requests and responses have the header of {@link
@@ -33,11 +32,6 @@ public final class BarrierRpc {
 
     public BarrierRpc(Transport transport) {
         this.transport = transport;
-    }
-
-    /** See {@link Transport#eventLoop}. */
-    public Executor eventLoop() {
-        return transport.eventLoop();
     }
 
     /** Asks a voter for its term. This member must have been elected in {@code term}. */

@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.node.maintenance;
+package dev.nightjar.node.admission;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.base.Supervisor;
@@ -95,10 +95,8 @@ public final class StoreQuota implements Proposer.SpaceGuard {
      */
     private record Shortage(String reason, Supplier<Boolean> persists) {}
 
-    /** The backend quota, and the limit on memory. */
-    public record Limits(long quotaBytes, StateLimit state) {}
-
-    /** @param isClusterOutOfSpace completes with whether the voters that have free space are fewer than a majority
+    /**
+     * @param isClusterOutOfSpace completes with whether the voters that have free space are fewer than a majority
      * @param tasks runs checks that may block
      */
     public StoreQuota(
@@ -109,7 +107,8 @@ public final class StoreQuota implements Proposer.SpaceGuard {
             Consumer<PendingWrite> proposer,
             Supplier<CompletableFuture<Boolean>> isClusterOutOfSpace,
             Executor tasks,
-            Limits limits) {
+            long quotaBytes,
+            StateLimit state) {
         this.files = files;
         this.isMerging = isMerging;
         this.registries = registries;
@@ -117,8 +116,8 @@ public final class StoreQuota implements Proposer.SpaceGuard {
         this.proposer = proposer;
         this.isClusterOutOfSpace = isClusterOutOfSpace;
         this.tasks = tasks;
-        this.quotaBytes = limits.quotaBytes();
-        this.state = limits.state();
+        this.quotaBytes = quotaBytes;
+        this.state = state;
     }
 
     /** Returns null if a write of the given size can proceed at once; otherwise the request that decides on it. */

@@ -2,12 +2,12 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.node.maintenance;
+package dev.nightjar.node.admission;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.mvcc.Retention;
-import dev.nightjar.node.maintenance.RetentionLimiter.Registration;
+import dev.nightjar.node.admission.RetentionLimiter.Registration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;

@@ -2,17 +2,17 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.node.maintenance;
+package dev.nightjar.node.admission;
 
-import static dev.nightjar.node.maintenance.StateUsage.RESERVE_DIVISOR;
+import static dev.nightjar.node.admission.StateUsage.RESERVE_DIVISOR;
 
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.RangeQuery;
 import dev.nightjar.mvcc.ReadEstimate;
 import dev.nightjar.mvcc.index.KeyIndex;
+import dev.nightjar.node.admission.MemberLimits.Limits;
 import dev.nightjar.node.logging.LogRateLimiter;
-import dev.nightjar.node.maintenance.MemberLimits.Limits;
 import dev.nightjar.node.proposal.PendingWrite;
 import dev.nightjar.state.ApiError;
 import dev.nightjar.state.apply.Registries;

@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.node.maintenance;
+package dev.nightjar.node.admission;
 
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.state.ApiError;
@@ -34,7 +34,7 @@ public record StateUsage(Resource resource, long bytes, long limitBytes, MemberI
         return bytes - limitBytes > limitBytes / RESERVE_DIVISOR;
     }
 
-    boolean isScarce() {
+    public boolean isScarce() {
         return bytes > limitBytes / 10 * 9;
     }
 

@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.node.maintenance;
+package dev.nightjar.node.admission;
 
 import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.Retention;
@@ -42,7 +42,7 @@ public record QuotaUsage(long sizeBytes, long inUseBytes, long quotaBytes) {
     }
 
     /** Returns whether this much data is so close to the quota that writes do not wait for merges. */
-    boolean isFilledBy(long bytes) {
+    public boolean isFilledBy(long bytes) {
         return bytes >= quotaBytes - quotaBytes / MARGIN_DIVISOR;
     }
 
@@ -69,17 +69,17 @@ public record QuotaUsage(long sizeBytes, long inUseBytes, long quotaBytes) {
     }
 
     /** Returns whether garbage takes more than half of the space that the data leaves. */
-    boolean isShortOfSpace() {
+    public boolean isShortOfSpace() {
         return sizeBytes - inUseBytes > quotaBytes - sizeBytes;
     }
 
     /** Returns whether writes are about to wait for space, so that maintenance must run without delays. */
-    boolean isUrgent() {
+    public boolean isUrgent() {
         return isFilledBy(sizeBytes);
     }
 
     /** Returns whether garbage exceeds the quota by so much that nothing more should be added. */
-    boolean isOverrun() {
+    public boolean isOverrun() {
         long limitBytes = Math.max(quotaBytes, inUseBytes);
         return sizeBytes - limitBytes > Math.max(limitBytes / OVERRUN_DIVISOR, MIN_OVERRUN_BYTES);
     }

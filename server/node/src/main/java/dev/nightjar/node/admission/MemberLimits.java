@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.node.maintenance;
+package dev.nightjar.node.admission;
 
 import dev.nightjar.config.ResourceBudget;
 import dev.nightjar.consensus.MemberId;
