@@ -11,9 +11,9 @@ import dev.nightjar.backup.Upload.Part;
 import dev.nightjar.fs.FileErrors;
 import dev.nightjar.mvcc.HistoryDigest;
 import dev.nightjar.mvcc.KvHash;
-import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.Retention;
 import dev.nightjar.mvcc.RevisionCompactedException;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.mvcc.storage.Backlog;
 import dev.nightjar.mvcc.storage.FrameInfo;
 import dev.nightjar.proto.v1.BackupStatus;
@@ -81,7 +81,7 @@ public final class Uploader implements AutoCloseable {
     private final Archive archive;
     private final Source source;
     private final Limits limits;
-    private final MvccStore store;
+    private final StoreReader store;
     private final Progress progress;
     private final Expiry expiry;
     private final ForkDetector forks;
@@ -132,7 +132,7 @@ public final class Uploader implements AutoCloseable {
      * @param clock the time that a new revision would get, in milliseconds since the Unix epoch
      * @param partBytes the size of a file; the uploader holds up to six in memory
      */
-    public record Source(MvccStore store, Registries registries, LongSupplier clock, int partBytes) {}
+    public record Source(StoreReader store, Registries registries, LongSupplier clock, int partBytes) {}
 
     /**
      * The limits of a chain bound the time of a restore.

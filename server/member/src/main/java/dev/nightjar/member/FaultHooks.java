@@ -4,7 +4,7 @@
  */
 package dev.nightjar.member;
 
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.node.WatchShards;
 import dev.nightjar.node.WritePath;
 import dev.nightjar.state.apply.CommandType;
@@ -22,13 +22,13 @@ import java.util.function.Consumer;
 
 /** Fault injection for tests, reachable only from the server's JVM. Thread-safe. */
 public final class FaultHooks {
-    private final MvccStore store;
+    private final StoreReader store;
     private final Registries registries;
     private final WritePath writes;
     private final WatchShards shards;
     private final List<EventLoop> loops;
 
-    FaultHooks(MvccStore store, Registries registries, WritePath writes, WatchShards shards, List<EventLoop> loops) {
+    FaultHooks(StoreReader store, Registries registries, WritePath writes, WatchShards shards, List<EventLoop> loops) {
         this.store = store;
         this.registries = registries;
         this.writes = writes;

@@ -434,7 +434,7 @@ final class ServerStartup {
         }
         NodeThreads.repeat(node.threads.maintenance, TOKEN_MAINTENANCE_INTERVAL.toMillis(), tokens::maintain);
 
-        Scrubber scrubber = new Scrubber(node.state.store, node.threads.maintenance, InstantSource.system());
+        Scrubber scrubber = new Scrubber(node.state.store, node.state.compaction, node.threads.maintenance, InstantSource.system());
         metrics.scrubbedBytes.bind(scrubber::scrubbedBytes);
         metrics.scrubFailures.bind(scrubber::failedPasses);
         metrics.lastScrub.bind(scrubber::lastPassSeconds);

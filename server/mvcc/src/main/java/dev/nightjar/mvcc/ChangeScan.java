@@ -30,7 +30,7 @@ public final class ChangeScan {
      */
     public static final int STEP_LIMIT = IndexScan.CHUNK_ENTRIES - 1;
 
-    private final MvccStore store;
+    private final StoreReader store;
     private final byte @Nullable [] end;
 
     /** The key to resume at, which need not be in the index; null at the end. */
@@ -59,7 +59,7 @@ public final class ChangeScan {
     }
 
     /** Creates a scan of [from, end); a null {@code end} means no upper bound. */
-    public ChangeScan(MvccStore store, byte[] from, byte @Nullable [] end) {
+    public ChangeScan(StoreReader store, byte[] from, byte @Nullable [] end) {
         this.store = store;
         this.nextKey = from;
         this.end = end;
@@ -118,13 +118,13 @@ public final class ChangeScan {
         /** Bounds a step, which cannot end within a revision. */
         private static final int MAX_WINDOW_CHANGES = 16 << 10;
 
-        private final MvccStore store;
+        private final StoreReader store;
         private final byte[] from;
         private final byte @Nullable [] end;
         private long nextRevision;
 
         /** Creates a scan of [from, end) that starts at a published revision. */
-        public Backward(MvccStore store, byte[] from, byte @Nullable [] end, long revision) {
+        public Backward(StoreReader store, byte[] from, byte @Nullable [] end, long revision) {
             this.store = store;
             this.from = from;
             this.end = end;

@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
  * The physical side of compaction: drops superseded changes from the index, merges segments to reclaim their space, and
  * writes index snapshots. The maintenance thread drives each of these in short steps.
  *
- * <p>{@link MvccStore#compact} only advances the compacted revision. This class may lag far behind it, may stop at any
+ * <p>{@link StoreWriter#compact} only advances the compacted revision. This class may lag far behind it, may stop at any
  * point, and resumes after a restart; only disk usage is affected.
  *
  * <p>A compaction first walks the index, which reads nothing from disk. One pass over the log then computes its hash
@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
  * snapshot must not see either half done. It is held for one step: {@link #PAGES_PER_STEP} index pages or one file
  * operation, at worst the fsync of a merged segment.
  */
-public final class Compaction implements RecordStore.MergeIndex {
+public final class Compaction implements CompactionStatus, RecordStore.MergeIndex {
 
     private static final Logger LOG = LoggerFactory.getLogger(Compaction.class);
 
@@ -94,17 +94,17 @@ public final class Compaction implements RecordStore.MergeIndex {
         this.hashes = hashes;
     }
 
-    /** Returns the number of changes dropped since startup. Thread-safe. */
+    @Override
     public long droppedRecords() {
         return droppedRecords.get();
     }
 
-    /** Returns the size of the changes dropped since startup. Thread-safe. */
+    @Override
     public long droppedBytes() {
         return droppedBytes.get();
     }
 
-    /** Returns the heap that a running compaction holds. Thread-safe. */
+    @Override
     public long heapBytes() {
         return records.releaseQueueBytes();
     }
@@ -119,12 +119,12 @@ public final class Compaction implements RecordStore.MergeIndex {
         this.shortOfSpace = shortOfSpace;
     }
 
-    /** Returns the hash of a recent compaction, or null if there is none. Thread-safe. */
+    @Override
     public @Nullable KvHash hash(long revision) {
         return hashes.find(revision);
     }
 
-    /** Returns the hashes of recent compactions, newest first. Thread-safe. */
+    @Override
     public List<KvHash> hashes() {
         return hashes.all();
     }

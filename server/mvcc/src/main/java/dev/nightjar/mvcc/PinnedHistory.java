@@ -29,7 +29,7 @@ public final class PinnedHistory implements AutoCloseable {
     }
 
     /** Pins the history up to the published revision. The caller must close the result. */
-    public static PinnedHistory of(MvccStore store) {
+    public static PinnedHistory of(StoreReader store) {
         ReadScope scope = store.openScope();
         long stamp = scope.index().lock().readLock();
         try {

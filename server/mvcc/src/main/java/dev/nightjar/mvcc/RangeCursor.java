@@ -99,7 +99,7 @@ public final class RangeCursor implements ChunkedRead {
         return cursor;
     }
 
-    /** Opens a cursor as described at {@link MvccStore#chunkCursor}. Takes ownership of the scope, even if it fails. */
+    /** Opens a cursor as described at {@link StoreReader#chunkCursor}. Takes ownership of the scope, even if it fails. */
     static RangeCursor openChunk(RangeReader reader, ReadScope scope, long targetBytes, boolean withCount) {
         RangeCursor cursor = new RangeCursor(reader, scope, ResponseBudget.UNLIMITED);
         cursor.runOrClose(() -> cursor.measureChunk(targetBytes, withCount));
@@ -152,7 +152,7 @@ public final class RangeCursor implements ChunkedRead {
         return bytes;
     }
 
-    /** Returns the last key of a non-empty cursor opened by {@link MvccStore#chunkCursor}. */
+    /** Returns the last key of a non-empty cursor opened by {@link StoreReader#chunkCursor}. */
     public byte[] lastKey() {
         return read(addresses[(int) keys - 1]).key();
     }

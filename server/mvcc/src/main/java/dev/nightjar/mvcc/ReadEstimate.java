@@ -14,9 +14,9 @@ public final class ReadEstimate {
     /** An estimate runs on an event loop, so it gives up after skipping this many deleted keys. */
     private static final int MAX_SKIPPED_ENTRIES = 4096;
 
-    private final MvccStore store;
+    private final StoreReader store;
 
-    public ReadEstimate(MvccStore store) {
+    public ReadEstimate(StoreReader store) {
         this.store = store;
     }
 
@@ -67,7 +67,7 @@ public final class ReadEstimate {
         }
     }
 
-    /** Returns the memory that a {@link MvccStore#cursor} needs for the addresses that it buffers or sorts. */
+    /** Returns the memory that a {@link StoreReader#cursor} needs for the addresses that it buffers or sorts. */
     public long cursorBytes(RangeQuery query) {
         if (query.countOnly() || query.isSingleKey()) {
             return 0;

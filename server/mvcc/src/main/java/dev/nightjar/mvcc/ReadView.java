@@ -29,7 +29,7 @@ public final class ReadView implements AutoCloseable {
         this.revision = revision;
     }
 
-    /** Opens a view as described at {@link MvccStore#view}, with a new scope on the same files as {@code parent}. */
+    /** Opens a view as described at {@link StoreReader#view}, with a new scope on the same files as {@code parent}. */
     static ReadView open(ReadScope parent, long revision) {
         PublishedState published = parent.published();
         long stamp = parent.index().lock().readLock();
@@ -74,7 +74,7 @@ public final class ReadView implements AutoCloseable {
     }
 
     /**
-     * Opens a cursor as {@link MvccStore#cursor} does, at a published revision of this view.
+     * Opens a cursor as {@link StoreReader#cursor} does, at a published revision of this view.
      *
      * @param changed keys to read at the revision after the query's; null for none
      * @throws ReadTooLargeException if the budget is exhausted

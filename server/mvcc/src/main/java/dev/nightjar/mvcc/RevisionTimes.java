@@ -226,7 +226,7 @@ public final class RevisionTimes {
         }
 
         /** Writes the jumps into the current batch of the restored store. */
-        public void writeTo(MvccStore store) {
+        public void writeTo(StoreWriter store) {
             StoreState state = store.state();
             jumps.forEach(jump -> state.times.addJump(state.batch, jump));
             state.times.lastMillis = lastMillis;

@@ -21,7 +21,7 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * One set of store files together with the in-memory structures built from it. This class wires those parts together
- * and owns their lifecycle; only {@link MvccStore} refers to it.
+ * and owns their lifecycle; {@link MvccStore} holds it.
  *
  * <p>A store has one state, except while it installs a Raft snapshot: the snapshot is opened as a second state, which
  * then replaces the first as a whole. Record addresses are valid only within one state, so a read completes on the

@@ -267,7 +267,7 @@ public final class WriteTxn {
         fields.previousAddress = previousAddress;
     }
 
-    /** Ends the transaction. Its changes are written by the next {@link MvccStore#commit}. */
+    /** Ends the transaction. Its changes are written by the next {@link StoreWriter#commit}. */
     public void end() {
         if (!ended) {
             ended = true;

@@ -8,7 +8,7 @@ import static dev.nightjar.node.NodeThreads.TICK_MILLIS;
 import static dev.nightjar.node.NodeThreads.repeat;
 
 import dev.nightjar.base.Supervisor;
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.node.admission.AutoDisarm;
 import dev.nightjar.node.admission.StateLimit;
 import dev.nightjar.node.admission.StoreQuota;
@@ -74,7 +74,7 @@ public final class NodeMaintenance {
 
     void start() {
         ScheduledExecutorService ticker = threads.ticker;
-        MvccStore store = state.store;
+        StoreReader store = state.store;
         StoreQuota quota = replication.quota;
         StateLimit stateLimit = replication.stateLimit;
 

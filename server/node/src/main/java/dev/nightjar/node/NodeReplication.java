@@ -10,7 +10,7 @@ import static dev.nightjar.node.NodeThreads.repeat;
 import dev.nightjar.base.Supervisor;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.node.admission.MemberLimits;
 import dev.nightjar.node.admission.StateLimit;
 import dev.nightjar.node.admission.StoreQuota;
@@ -73,7 +73,7 @@ public final class NodeReplication {
         this.threads = threads;
         this.state = state;
         MemberId self = files.identity().memberId();
-        MvccStore store = state.store;
+        StoreReader store = state.store;
         MemberRegistry members = state.registries.members();
         Lessor lessor = state.registries.lessor();
         Duration election = settings.timing().election();

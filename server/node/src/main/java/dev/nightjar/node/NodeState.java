@@ -5,8 +5,10 @@
 package dev.nightjar.node;
 
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.mvcc.Compaction;
 import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.ResponseBudget;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.node.admission.QuotaUsage;
 import dev.nightjar.node.admission.RetentionLimiter;
 import dev.nightjar.node.datadir.DiskReserve;
@@ -24,6 +26,7 @@ import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.memory.Use;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Supplier;
 
 /**
  * The part of a node that applies the Raft log: the store, the registries, the watches and the state machine that
@@ -31,7 +34,8 @@ import java.util.concurrent.ThreadLocalRandom;
  * Thread-safe.
  */
 public final class NodeState {
-    public final MvccStore store;
+    public final StoreReader store;
+    public final Supplier<Compaction> compaction;
     public final DiskReserve diskReserve;
     public final Registries registries;
     public final WatchShards watchShards;
@@ -60,11 +64,13 @@ public final class NodeState {
         pool = settings.pool();
         responseBudget = new ResponseBudget(
                 () -> pool.used(Resource.HEAP, Use.CURSORS) + Math.max(0, pool.free(Resource.HEAP)) / 2);
-        store = files.store();
+        MvccStore writer = files.writableStore();
+        store = writer;
+        compaction = writer::compaction;
         diskReserve = files.reserve();
-        registries = new Registries(store, files.takeLeases(), observers.logins());
+        registries = new Registries(writer, files.takeLeases(), observers.logins());
         storeMaintenance = new StoreMaintenance(
-                store,
+                writer,
                 () -> QuotaUsage.of(
                         store, settings.quotaBytes(), registries.members().isReplica(self.value())),
                 threads.maintenance,
@@ -85,10 +91,10 @@ public final class NodeState {
         watches = new WatchableStore(store.changes(), settings.watchLimits(), observers.watch());
         watchShards = new WatchShards(watches, threads.history, threads.tasks, retentionLimiter, events::onError);
         Applier applier =
-                new Applier(store, watches, registries, responseBudget, observers.apply(), files.newStagingArea());
+                new Applier(writer, watches, registries, responseBudget, observers.apply(), files.newStagingArea());
         counts = applier.counts();
         pending = new PendingProposals(self, ThreadLocalRandom.current().nextLong(), responseBudget);
-        stateMachine = new NodeStateMachine(store, applier, pending, events, threads.maintenance, observers.maintenance());
+        stateMachine = new NodeStateMachine(writer, applier, pending, events, threads.maintenance, observers.maintenance());
     }
 
     /** Returns whether no key, user or role has ever been written, and there is no lease. */

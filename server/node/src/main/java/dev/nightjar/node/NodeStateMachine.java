@@ -9,7 +9,7 @@ import dev.nightjar.consensus.LostStateException;
 import dev.nightjar.consensus.StateMachine;
 import dev.nightjar.fs.FileSystem;
 import dev.nightjar.fs.FileWindow;
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreWriter;
 import dev.nightjar.mvcc.storage.FrameInfo;
 import dev.nightjar.mvcc.storage.RecordStore.PendingCheckpoint;
 import dev.nightjar.mvcc.storage.engine.Checkpoint;
@@ -64,7 +64,7 @@ final class NodeStateMachine implements StateMachine {
         void onError(Throwable cause);
     }
 
-    private final MvccStore store;
+    private final StoreWriter store;
     private final Applier applier;
 
     private final PendingProposals proposals;
@@ -83,7 +83,7 @@ final class NodeStateMachine implements StateMachine {
 
     /** @param maintenance completes snapshots in the background, so that writes do not wait for them */
     NodeStateMachine(
-            MvccStore store,
+            StoreWriter store,
             Applier applier,
             PendingProposals proposals,
             Listener listener,

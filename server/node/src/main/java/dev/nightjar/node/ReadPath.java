@@ -4,8 +4,8 @@
  */
 package dev.nightjar.node;
 
-import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.ResponseBudget;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.node.proposal.ReadBarrier;
 import java.util.concurrent.ExecutorService;
 
@@ -18,7 +18,7 @@ import java.util.concurrent.ExecutorService;
  */
 public record ReadPath(
         ReadBarrier barrier,
-        MvccStore store,
+        StoreReader store,
         ResponseBudget responseBudget,
         ExecutorService executor,
         ExecutorService coldExecutor) {}

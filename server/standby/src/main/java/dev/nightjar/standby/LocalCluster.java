@@ -4,7 +4,7 @@
  */
 package dev.nightjar.standby;
 
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.state.apply.CommandType;
 import dev.nightjar.state.apply.Registries;
 import dev.nightjar.state.apply.Result;
@@ -18,7 +18,7 @@ public interface LocalCluster {
 
     long clusterId();
 
-    MvccStore store();
+    StoreReader store();
 
     Registries registries();
 

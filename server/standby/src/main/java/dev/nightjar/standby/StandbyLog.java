@@ -5,7 +5,7 @@
 package dev.nightjar.standby;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.proto.internal.Chunk;
 import dev.nightjar.proto.internal.StandbyCommand;
 import dev.nightjar.proto.internal.StandbyState;
@@ -48,7 +48,7 @@ final class StandbyLog {
         this.closed = closed;
     }
 
-    MvccStore store() {
+    StoreReader store() {
         return cluster.store();
     }
 

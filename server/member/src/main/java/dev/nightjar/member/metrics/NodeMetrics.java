@@ -6,7 +6,7 @@ package dev.nightjar.member.metrics;
 
 import dev.nightjar.config.FeatureGates;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.node.ClusterAdmin;
 import dev.nightjar.node.RaftStatus;
 import dev.nightjar.node.WatchShards;
@@ -83,7 +83,7 @@ public final class NodeMetrics {
         new WatchLagMetrics(() -> watchShards.stats(0), WatchLagMetrics.COLLECT_TIMEOUT).bind(metrics);
     }
 
-    public static void bindStore(Metrics metrics, MvccStore store, DiskReserve reserve) {
+    public static void bindStore(Metrics metrics, StoreReader store, DiskReserve reserve) {
         metrics.diskFull.bind(() -> reserve.isFull() ? 1 : 0);
         metrics.dbTotalSize.bind(store::sizeBytes);
         metrics.dbTotalSizeInUse.bind(store::sizeInUseBytes);

@@ -7,7 +7,7 @@ package dev.nightjar.mvcc.scan;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.nightjar.mvcc.ChangeScan;
 import dev.nightjar.mvcc.KvView;
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.mvcc.stamp.Stamp;
 import dev.nightjar.mvcc.storage.RecordType;
 import dev.nightjar.mvcc.storage.StoredRecord;
@@ -50,7 +50,7 @@ public final class LogScan {
     private static final Comparator<Found> NEWEST_FIRST =
             Comparator.comparingLong(Found::revision).reversed().thenComparing(Found::key, Arrays::compareUnsigned);
 
-    private final MvccStore store;
+    private final StoreReader store;
     private final byte[] from;
     private final byte @Nullable [] end;
     private final long minRevision;
@@ -87,7 +87,7 @@ public final class LogScan {
      *
      * @param request has no negative field
      */
-    public LogScan(MvccStore store, byte[] from, byte @Nullable [] end, LogRequest request, boolean withAuthors) {
+    public LogScan(StoreReader store, byte[] from, byte @Nullable [] end, LogRequest request, boolean withAuthors) {
         long revision = store.publishedRevision();
         boolean bounded = request.getMaxRevision() != 0 && request.getMaxRevision() <= revision;
         this.store = store;

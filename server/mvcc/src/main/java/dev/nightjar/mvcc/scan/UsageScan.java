@@ -5,7 +5,7 @@
 package dev.nightjar.mvcc.scan;
 
 import dev.nightjar.mvcc.ChangeScan;
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.mvcc.index.ChangeWord;
 import dev.nightjar.mvcc.storage.Frame;
 import dev.nightjar.mvcc.storage.RecordStore;
@@ -30,7 +30,7 @@ public final class UsageScan {
     /** The key that was visited last, which may have further changes. */
     private @Nullable KeySize current;
 
-    public UsageScan(MvccStore store, byte[] prefix) {
+    public UsageScan(StoreReader store, byte[] prefix) {
         scan = new ChangeScan(store, prefix, prefixEnd(prefix));
     }
 

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.node.admission;
 
-import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.Retention;
+import dev.nightjar.mvcc.StoreReader;
 
 /**
  * The size of the store relative to its quota, and the thresholds at which reclaiming garbage gets more important.
@@ -33,7 +33,7 @@ public record QuotaUsage(long sizeBytes, long inUseBytes, long quotaBytes) {
     private static final long MAX_RETENTION_BASE_BYTES = 8L << 30;
 
     /** @param replica whether the member is a read replica, whose data may exceed its own quota */
-    public static QuotaUsage of(MvccStore store, long quotaBytes, boolean replica) {
+    public static QuotaUsage of(StoreReader store, long quotaBytes, boolean replica) {
         long inUseBytes = store.sizeInUseBytes();
         return new QuotaUsage(
                 store.sizeBytes(),

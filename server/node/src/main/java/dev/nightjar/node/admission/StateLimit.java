@@ -7,9 +7,9 @@ package dev.nightjar.node.admission;
 import static dev.nightjar.node.admission.StateUsage.RESERVE_DIVISOR;
 
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.RangeQuery;
 import dev.nightjar.mvcc.ReadEstimate;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.mvcc.index.KeyIndex;
 import dev.nightjar.node.admission.MemberLimits.Limits;
 import dev.nightjar.node.logging.LogRateLimiter;
@@ -48,7 +48,7 @@ public final class StateLimit {
     /** Any member has memory for this much. */
     private static final long MIN_POLLED_BYTES = 1 << 20;
 
-    private final MvccStore store;
+    private final StoreReader store;
     private final Registries registries;
     private final ResourcePool pool;
     private final MemberLimits members;
@@ -65,7 +65,7 @@ public final class StateLimit {
      */
     public record Shortage(StateUsage usage, boolean reclaimable) {}
 
-    public StateLimit(MvccStore store, Registries registries, ResourcePool pool, MemberLimits members) {
+    public StateLimit(StoreReader store, Registries registries, ResourcePool pool, MemberLimits members) {
         this.store = store;
         this.registries = registries;
         this.pool = pool;

@@ -6,8 +6,8 @@ package dev.nightjar.node.admission;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.base.Supervisor;
-import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.Retention;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.node.datadir.NodeFiles;
 import dev.nightjar.node.proposal.PendingWrite;
 import dev.nightjar.node.proposal.Proposer;
@@ -187,7 +187,7 @@ public final class StoreQuota implements Proposer.SpaceGuard {
 
     /** Evicts the readers that retain more than the quota, the disk and the memory for the index can spare. */
     public void checkReaders(RetentionLimiter readers) {
-        MvccStore store = files.store();
+        StoreReader store = files.store();
         Retention limit = usage().retentionLimit();
         boolean diskFull = files.reserve().isInUse();
         long historyBytes = limit.historyBytes();

@@ -19,6 +19,7 @@ import dev.nightjar.consensus.jraft.LogLoader;
 import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.fs.FileSystem;
 import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.mvcc.storage.engine.SegmentLog;
 import dev.nightjar.node.handshake.MemberLostException;
 import dev.nightjar.node.handshake.PeerIdentities;
@@ -166,7 +167,12 @@ public final class NodeFiles implements AutoCloseable {
         return directory.identity();
     }
 
-    public MvccStore store() {
+    public StoreReader store() {
+        return store;
+    }
+
+    /** Returns the store for the apply thread and the maintenance thread. */
+    public MvccStore writableStore() {
         return store;
     }
 

@@ -6,7 +6,7 @@ package dev.nightjar.node.integrity;
 
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.mvcc.KvHash;
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.node.NodeThreads;
 import dev.nightjar.node.RaftStatus;
 import dev.nightjar.node.WritePath;
@@ -44,7 +44,7 @@ public final class CorruptionChecker {
     private static final Logger LOG = LoggerFactory.getLogger(CorruptionChecker.class);
 
     private final HashExchange hashes;
-    private final MvccStore store;
+    private final StoreReader store;
     private final RaftStatus raft;
     private final Registries registries;
     private final WritePath writes;
@@ -53,7 +53,7 @@ public final class CorruptionChecker {
 
     public CorruptionChecker(
             HashExchange hashes,
-            MvccStore store,
+            StoreReader store,
             RaftStatus raft,
             Registries registries,
             WritePath writes,

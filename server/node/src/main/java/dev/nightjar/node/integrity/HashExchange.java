@@ -7,8 +7,8 @@ package dev.nightjar.node.integrity;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.mvcc.FutureRevisionException;
 import dev.nightjar.mvcc.KvHash;
-import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.RevisionCompactedException;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.node.maintenance.MaintenanceObserver;
 import dev.nightjar.node.peer.PeerQueries;
 import dev.nightjar.node.peer.PeerQueries.Topic;
@@ -55,7 +55,7 @@ public final class HashExchange {
     private volatile long longestHashNanos;
 
     private final MemberId self;
-    private final MvccStore store;
+    private final StoreReader store;
     private final MemberRegistry members;
     private final PeerQueries queries;
     private final Executor hashExecutor;
@@ -64,7 +64,7 @@ public final class HashExchange {
 
     /** @param closing whether the member is shutting down, which aborts a hash */
     public HashExchange(
-            MemberId self, MvccStore store, MemberRegistry members, PeerQueries queries, Executor hashExecutor,
+            MemberId self, StoreReader store, MemberRegistry members, PeerQueries queries, Executor hashExecutor,
             BooleanSupplier closing,
             MaintenanceObserver observer) {
         this.self = self;

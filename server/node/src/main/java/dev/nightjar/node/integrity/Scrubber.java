@@ -5,7 +5,8 @@
 package dev.nightjar.node.integrity;
 
 import dev.nightjar.base.Throttle;
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.Compaction;
+import dev.nightjar.mvcc.StoreReader;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -13,12 +14,13 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Verifies the store's checksums in the background, so that corruption is found before a read hits it. The store
- * reports corruption through {@link MvccStore#corruption}. Passes run on the maintenance thread; the public methods are
+ * reports corruption through {@link StoreReader#corruption}. Passes run on the maintenance thread; the public methods are
  * thread-safe.
  */
 public final class Scrubber {
@@ -35,7 +37,8 @@ public final class Scrubber {
      */
     private static final Duration MAX_DELAY = Duration.ofSeconds(10);
 
-    private final MvccStore store;
+    private final StoreReader store;
+private final Supplier<Compaction> compaction;
     private final ScheduledExecutorService executor;
     private final InstantSource clock;
     private final Throttle throttle = new Throttle(DELAY_FACTOR, MAX_DELAY);
@@ -47,8 +50,10 @@ public final class Scrubber {
     private boolean requested;
     private long passBytes;
 
-    public Scrubber(MvccStore store, ScheduledExecutorService executor, InstantSource clock) {
+    public Scrubber(StoreReader store,
+Supplier<Compaction> compaction, ScheduledExecutorService executor, InstantSource clock) {
         this.store = store;
+this.compaction = compaction;
         this.executor = executor;
         this.clock = clock;
     }
@@ -99,7 +104,7 @@ public final class Scrubber {
     private void step() {
         long startNanos = System.nanoTime();
         try {
-            int bytes = store.compaction().scrubStep();
+            int bytes = compaction.get().scrubStep();
             if (bytes > 0) {
                 passBytes += bytes;
                 scrubbedBytes.add(bytes);

@@ -4,9 +4,11 @@
  */
 package dev.nightjar.node.maintenance;
 
+import dev.nightjar.mvcc.Compaction;
 import dev.nightjar.mvcc.KvHash;
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreReader;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -20,7 +22,8 @@ final class CompactionJob {
     /** Index steps per urgent slice, which together take about as long as one step of a merge. */
     private static final int URGENT_STEPS = 32;
 
-    private final MvccStore store;
+    private final StoreReader store;
+private final Supplier<Compaction> compaction;
     private final MaintenanceExecutor executor;
     private final MaintenanceThrottle throttle;
     private final MergeJob merges;
@@ -39,7 +42,8 @@ final class CompactionJob {
     }
 
     CompactionJob(
-            MvccStore store,
+            StoreReader store,
+Supplier<Compaction> compaction,
             MaintenanceExecutor executor,
             MaintenanceThrottle throttle,
             MergeJob merges,
@@ -47,6 +51,7 @@ final class CompactionJob {
             CompactionSettings settings,
             MaintenanceObserver observer) {
         this.store = store;
+this.compaction = compaction;
         this.executor = executor;
         this.throttle = throttle;
         this.merges = merges;
@@ -75,7 +80,7 @@ final class CompactionJob {
 
     /** Returns the revision up to which compaction has finished, etcd's {@code finishedCompactRev}. */
     private long finishedRevision() {
-        return store.compaction().indexCompactedRevision();
+        return compaction.get().indexCompactedRevision();
     }
 
     private void compactSlice() {
@@ -119,12 +124,12 @@ final class CompactionJob {
     private boolean compactIndex() {
         int steps = 1;
         if (throttle.isUrgent()) {
-            store.compaction().skipHashes();
+            compaction.get().skipHashes();
             steps = URGENT_STEPS;
         }
         boolean hasMore = true;
         for (int i = 0; i < steps && hasMore; i++) {
-            hasMore = store.compaction().compactIndexStep(settings.batchLimit());
+            hasMore = compaction.get().compactIndexStep(settings.batchLimit());
         }
         return hasMore;
     }
@@ -133,7 +138,7 @@ final class CompactionJob {
         reportedRevision = finishedRevision();
         observer.onCompactionFinished(nowNanos - compactionStartNanos);
         compactionStartNanos = nowNanos; // another compaction may follow directly
-        KvHash hash = store.compaction().hash(reportedRevision);
+        KvHash hash = compaction.get().hash(reportedRevision);
         var event = LOG.atInfo().addKeyValue("compact-revision", reportedRevision);
         if (hash != null) {
             event = event.addKeyValue("hash", Integer.toUnsignedLong(hash.hash()));

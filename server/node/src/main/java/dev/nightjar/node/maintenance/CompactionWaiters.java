@@ -4,7 +4,7 @@
  */
 package dev.nightjar.node.maintenance;
 
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.state.ApiError;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,7 +21,7 @@ public final class CompactionWaiters {
     /** Two seconds: enough for an ordinary read to end, and well within the default timeout of etcdctl. */
     private static final int MAX_BLOCKED_ATTEMPTS = 20;
 
-    private final MvccStore store;
+    private final StoreReader store;
     private final MaintenanceExecutor executor;
 
     /** Includes waiters whose compaction is not committed yet. */
@@ -30,7 +30,7 @@ public final class CompactionWaiters {
     private final List<CompactionWaiter> waiters = new ArrayList<>();
     private boolean rejectingWaiters;
 
-    CompactionWaiters(MvccStore store, MaintenanceExecutor executor) {
+    CompactionWaiters(StoreReader store, MaintenanceExecutor executor) {
         this.store = store;
         this.executor = executor;
     }

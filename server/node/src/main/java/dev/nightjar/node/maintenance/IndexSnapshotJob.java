@@ -4,7 +4,7 @@
  */
 package dev.nightjar.node.maintenance;
 
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.Compaction;
 import dev.nightjar.node.admission.QuotaUsage;
 import java.io.IOException;
 import java.time.Duration;
@@ -26,7 +26,7 @@ final class IndexSnapshotJob {
     /** Small segments would otherwise make an index snapshot due many times per second. */
     private static final long MIN_GAP_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
-    private final MvccStore store;
+    private final Supplier<Compaction> compaction;
     private final Supplier<QuotaUsage> usage;
     private final MaintenanceExecutor executor;
     private boolean saving;
@@ -34,8 +34,8 @@ final class IndexSnapshotJob {
     private long nextNanos;
     private long savedRevision = -1;
 
-    IndexSnapshotJob(MvccStore store, Supplier<QuotaUsage> usage, MaintenanceExecutor executor) {
-        this.store = store;
+    IndexSnapshotJob(Supplier<Compaction> compaction, Supplier<QuotaUsage> usage, MaintenanceExecutor executor) {
+        this.compaction = compaction;
         this.usage = usage;
         this.executor = executor;
         this.nextNanos = executor.nanoTime();
@@ -43,7 +43,7 @@ final class IndexSnapshotJob {
 
     void startIfDue() {
         long nowNanos = executor.nanoTime();
-        if (!saving && nowNanos - nextNanos >= 0 && store.compaction().isIndexSnapshotDue()) {
+        if (!saving && nowNanos - nextNanos >= 0 && compaction.get().isIndexSnapshotDue()) {
             startNanos = nowNanos;
             saveSlice();
         }
@@ -58,9 +58,9 @@ final class IndexSnapshotJob {
                 && current.isUrgent()
                 && !current.isFilledBy(current.inUseBytes())
                 && current.isShortOfSpace()
-                && savedRevision < store.compaction().indexCompactedRevision()) {
+                && savedRevision < compaction.get().indexCompactedRevision()) {
             startNanos = executor.nanoTime();
-            savedRevision = store.compaction().indexCompactedRevision();
+            savedRevision = compaction.get().indexCompactedRevision();
             saveSlice();
         }
         return saving;
@@ -72,14 +72,14 @@ final class IndexSnapshotJob {
         }
         try {
             boolean started = saving;
-            saving = store.compaction().indexSnapshotStep();
+            saving = compaction.get().indexSnapshotStep();
             if (saving) {
                 executor.schedule(this::saveSlice, usage.get().isUrgent() ? 0 : SLICE_GAP_NANOS);
             } else if (started) { // otherwise a merge in progress prevented the start
                 long nowNanos = executor.nanoTime();
                 long tookNanos = nowNanos - startNanos;
                 nextNanos = nowNanos + Math.max(MIN_GAP_NANOS, BACKOFF_FACTOR * tookNanos);
-                savedRevision = store.compaction().indexCompactedRevision();
+                savedRevision = compaction.get().indexCompactedRevision();
                 LOG.atInfo().addKeyValue("took", Duration.ofNanos(tookNanos)).log("saved index snapshot");
             }
         } catch (IOException e) {

@@ -5,7 +5,7 @@
 package dev.nightjar.node.maintenance;
 
 import dev.nightjar.base.Throttle;
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.node.admission.QuotaUsage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -25,14 +25,14 @@ final class MaintenanceThrottle {
     /** The throttle is also bypassed once compactions and merges have run for this long without becoming idle. */
     static final long MAX_THROTTLED_NANOS = TimeUnit.SECONDS.toNanos(15);
 
-    private final MvccStore store;
+    private final StoreReader store;
     private final Supplier<QuotaUsage> usage;
     private final CompactionSettings settings;
     private final Throttle throttle;
     private long busySinceNanos;
     private volatile boolean indexNearlyFull;
 
-    MaintenanceThrottle(MvccStore store, Supplier<QuotaUsage> usage, CompactionSettings settings) {
+    MaintenanceThrottle(StoreReader store, Supplier<QuotaUsage> usage, CompactionSettings settings) {
         this.store = store;
         this.usage = usage;
         this.settings = settings;

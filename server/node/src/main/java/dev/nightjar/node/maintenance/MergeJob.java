@@ -4,7 +4,8 @@
  */
 package dev.nightjar.node.maintenance;
 
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.Compaction;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.node.admission.QuotaUsage;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -33,7 +34,8 @@ final class MergeJob {
 
     static final int MAX_WAITERS = 100;
 
-    private final MvccStore store;
+    private final StoreReader store;
+private final Supplier<Compaction> compaction;
     private final Supplier<QuotaUsage> usage;
     private final MaintenanceExecutor executor;
     private final MaintenanceThrottle throttle;
@@ -49,7 +51,8 @@ final class MergeJob {
     private boolean compacting;
 
     MergeJob(
-            MvccStore store,
+            StoreReader store,
+Supplier<Compaction> compaction,
             Supplier<QuotaUsage> usage,
             MaintenanceExecutor executor,
             MaintenanceThrottle throttle,
@@ -57,6 +60,7 @@ final class MergeJob {
             Predicate<Exception> borrowSpace,
             MaintenanceObserver observer) {
         this.store = store;
+this.compaction = compaction;
         this.usage = usage;
         this.executor = executor;
         this.throttle = throttle;
@@ -121,8 +125,8 @@ final class MergeJob {
             long startNanos = executor.nanoTime();
             QuotaUsage current = usage.get();
             // A compaction in progress makes merges cheaper, so they wait for it if they can.
-            store.compaction().setShortOfSpace(current.isShortOfSpace() && (!compacting || current.isUrgent()));
-            boolean hasMore = store.compaction().mergeStep(defragmenting) || indexSnapshots.unblockTombstones(current);
+            compaction.get().setShortOfSpace(current.isShortOfSpace() && (!compacting || current.isUrgent()));
+            boolean hasMore = compaction.get().mergeStep(defragmenting) || indexSnapshots.unblockTombstones(current);
             setWriteStall(hasMore && current.isOverrun());
             if (hasMore) {
                 long endNanos = executor.nanoTime();

@@ -5,7 +5,7 @@
 package dev.nightjar.node.standby;
 
 import dev.nightjar.config.ResourceBudget;
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.node.RaftStatus;
 import dev.nightjar.node.WritePath;
 import dev.nightjar.node.datadir.DiskReserve;
@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The member as a standby sees it. Thread-safe. */
 public record StandbyHost(
-        MvccStore store,
+        StoreReader store,
         Registries registries,
         RaftStatus raft,
         WritePath writes,

@@ -6,7 +6,7 @@ package dev.nightjar.services.admin;
 
 import com.google.protobuf.MessageLite;
 import dev.nightjar.base.Throttle;
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.services.CallSemaphore;
 import dev.nightjar.services.UnaryCall;
 import java.time.Duration;
@@ -29,12 +29,12 @@ final class ThrottledScans {
     /** While clients write, a scan takes a fifth of one thread's time. */
     private static final int THROTTLE_DELAY_FACTOR = 4;
 
-    private final MvccStore store;
+    private final StoreReader store;
     private final Executor readers;
     private final Duration maxThrottleDelay;
     private final CallSemaphore scans = new CallSemaphore(MAX_CONCURRENT_SCANS);
 
-    ThrottledScans(MvccStore store, Executor readers, Duration maxThrottleDelay) {
+    ThrottledScans(StoreReader store, Executor readers, Duration maxThrottleDelay) {
         this.store = store;
         this.readers = readers;
         this.maxThrottleDelay = maxThrottleDelay;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.services.admin;
 
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.mvcc.scan.UsageScan;
 import dev.nightjar.proto.v1.AdminGrpc;
 import dev.nightjar.proto.v1.DescribeUsageRequest;
@@ -29,7 +29,7 @@ public final class UsageServer implements MethodRegistry.Service {
     private static final int MAX_CLIENT_BYTES = 300;
 
     private final long memberId;
-    private final MvccStore store;
+    private final StoreReader store;
     private final ResourcePool pool;
     private final long quotaBytes;
     private final ThrottledScans scans;
@@ -37,7 +37,7 @@ public final class UsageServer implements MethodRegistry.Service {
     /** @param quotaBytes the quota to report, or -1 if there is none */
     public UsageServer(
             long memberId,
-            MvccStore store,
+            StoreReader store,
             ResourcePool pool,
             long quotaBytes,
             Executor readers,

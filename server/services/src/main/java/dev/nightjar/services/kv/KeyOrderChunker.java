@@ -4,10 +4,10 @@
  */
 package dev.nightjar.services.kv;
 
-import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.RangeCursor;
 import dev.nightjar.mvcc.RangeQuery;
 import dev.nightjar.mvcc.Retention;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.wire.RawCall;
 import java.util.Arrays;
 
@@ -25,7 +25,7 @@ final class KeyOrderChunker implements RangeChunker {
     /** Scanning this many keys takes milliseconds; larger chunks gain nothing. */
     static final int MAX_CHUNK_KEYS = 4096;
 
-    private final MvccStore store;
+    private final StoreReader store;
     private final KvEncoder encoder;
 
     /**
@@ -42,7 +42,7 @@ final class KeyOrderChunker implements RangeChunker {
 
     private int maxKeys = INITIAL_CHUNK_KEYS;
 
-    KeyOrderChunker(MvccStore store, RangeQuery query, KvEncoder encoder) {
+    KeyOrderChunker(StoreReader store, RangeQuery query, KvEncoder encoder) {
         this.store = store;
         this.encoder = encoder;
         this.remainder = query;

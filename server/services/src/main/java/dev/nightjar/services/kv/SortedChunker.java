@@ -4,11 +4,11 @@
  */
 package dev.nightjar.services.kv;
 
-import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.RangeCursor;
 import dev.nightjar.mvcc.RangeQuery;
 import dev.nightjar.mvcc.ResponseBudget;
 import dev.nightjar.mvcc.Retention;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.wire.RawCall;
 import org.jspecify.annotations.Nullable;
 
@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class SortedChunker implements RangeChunker {
 
-    private final MvccStore store;
+    private final StoreReader store;
     private final ResponseBudget budget;
     private final RangeQuery query;
     private final KvEncoder encoder;
@@ -27,7 +27,7 @@ final class SortedChunker implements RangeChunker {
     private long headerRevision;
     private long remainingBytes;
 
-    SortedChunker(MvccStore store, ResponseBudget budget, RangeQuery query, KvEncoder encoder) {
+    SortedChunker(StoreReader store, ResponseBudget budget, RangeQuery query, KvEncoder encoder) {
         this.store = store;
         this.budget = budget;
         this.query = query;

@@ -5,8 +5,8 @@
 package dev.nightjar.services.lease;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.RangeQuery;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.proto.etcdserverpb.ResponseHeader;
 import dev.nightjar.proto.v3lockpb.LockGrpc;
 import dev.nightjar.proto.v3lockpb.LockRequest;
@@ -21,11 +21,11 @@ import dev.nightjar.services.UnaryCall;
 /** The Lock service, for clients without a locking library. See {@link LockQueue}. */
 public final class LockServer implements MethodRegistry.Service {
 
-    private final MvccStore store;
+    private final StoreReader store;
     private final HeaderWriter headers;
     private final LockQueue queue;
 
-    public LockServer(MvccStore store, HeaderWriter headers, LockQueue queue) {
+    public LockServer(StoreReader store, HeaderWriter headers, LockQueue queue) {
         this.store = store;
         this.headers = headers;
         this.queue = queue;

@@ -6,8 +6,8 @@ package dev.nightjar.services.subscribe;
 
 import dev.nightjar.mvcc.Change;
 import dev.nightjar.mvcc.ChangeHistory;
-import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.Retention;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.node.WatchShards;
 import dev.nightjar.services.watch.WatchServer;
 import dev.nightjar.watch.WatchShard;
@@ -33,7 +33,7 @@ final class ChangeFeed implements WatchSink, WatcherMemory {
     private final ResponseSender responses;
     private final SubscribeOptions options;
     private final SubscriptionControl control;
-    private final MvccStore store;
+    private final StoreReader store;
     private final WatchShard shard;
     private final WatchStream stream;
     private final ChangeAssembler assembler;
@@ -52,7 +52,7 @@ final class ChangeFeed implements WatchSink, WatcherMemory {
             String user,
             ResponseSender responses,
             SubscribeOptions options,
-            MvccStore store,
+            StoreReader store,
             WatchShards shards,
             SubscriptionControl control) {
         this.call = call;

@@ -10,10 +10,10 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.mvcc.Change;
 import dev.nightjar.mvcc.FutureRevisionException;
 import dev.nightjar.mvcc.HistoryDigest;
-import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.ResponseBudget;
 import dev.nightjar.mvcc.ResponseBudget.Reservation;
 import dev.nightjar.mvcc.RevisionCompactedException;
+import dev.nightjar.mvcc.StoreWriter;
 import dev.nightjar.mvcc.stamp.Author;
 import dev.nightjar.proto.etcdserverpb.AlarmRequest;
 import dev.nightjar.proto.etcdserverpb.AlarmType;
@@ -55,7 +55,7 @@ import org.jspecify.annotations.Nullable;
  * on the order in which a batch becomes visible:
  *
  * <ol>
- *   <li>it is written to the {@link MvccStore} as one frame;
+ *   <li>it is written to the {@link StoreWriter} as one frame;
  *   <li>its changes are appended to the history of the {@link WatchableStore};
  *   <li>the published revision advances, so a client that sees revision N can read and watch all writes up to N;
  *   <li>the caller dispatches the results to the writers;
@@ -83,7 +83,7 @@ public final class Applier {
         void onApplied(CommandType type, byte[] body, Result result, long nanos);
     }
 
-    private final MvccStore store;
+    private final StoreWriter store;
     private final WatchableStore watches;
     private final Registries registries;
     private final AlarmRegistry alarms;
@@ -103,7 +103,7 @@ public final class Applier {
     private long previousTerm;
 
     public Applier(
-            MvccStore store,
+            StoreWriter store,
             WatchableStore watches,
             Registries registries,
             ResponseBudget budget,
@@ -113,7 +113,7 @@ public final class Applier {
     }
 
     Applier(
-            MvccStore store,
+            StoreWriter store,
             WatchableStore watches,
             Registries registries,
             ResponseBudget budget,

@@ -6,7 +6,7 @@ package dev.nightjar.state.apply;
 
 import dev.nightjar.mvcc.HistoryDigest;
 import dev.nightjar.mvcc.KvHash;
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreWriter;
 import dev.nightjar.mvcc.rows.Row;
 import dev.nightjar.mvcc.rows.RowTypes;
 import dev.nightjar.mvcc.stamp.RevisionClock;
@@ -23,7 +23,7 @@ public final class InitialState {
     private InitialState() {}
 
     /** Adds a digest of the published state to the current batch. Reads the whole history. */
-    public static void recordDigest(MvccStore store) {
+    public static void recordDigest(StoreWriter store) {
         KvHash keys = store.computeHash(0, () -> false);
         int sum = HistoryDigest.afterRaise(
                 HistoryDigest.afterRaise(HistoryDigest.of(keys.hash()), keys.revision()), keys.compactedRevision());
@@ -41,13 +41,13 @@ public final class InitialState {
     }
 
     /** Returns that digest, which later members receive with their first snapshot, or {@link HistoryDigest#NONE}. */
-    public static int digest(MvccStore store) {
+    public static int digest(StoreWriter store) {
         byte[] row = store.row(RowTypes.INITIAL_DIGEST, ID);
         return row == null ? HistoryDigest.NONE : ByteBuffer.wrap(row).getInt();
     }
 
     /** Leaves it to {@link #start} to raise the revision, because members cannot agree on a time before they have a log. */
-    public static void deferRaise(MvccStore store, RevisionClock clock) {
+    public static void deferRaise(StoreWriter store, RevisionClock clock) {
         ByteBuffer body = ByteBuffer.allocate(2 * Long.BYTES)
                 .putLong(clock.offset())
                 .putLong(Math.max(clock.highest(), store.currentRevision()));
@@ -61,7 +61,7 @@ public final class InitialState {
      * @param millis its time
      * @return whether the revision was raised; the caller must then compact the earlier ones
      */
-    static boolean start(MvccStore store, long nonce, long millis) {
+    static boolean start(StoreWriter store, long nonce, long millis) {
         store.setDigest(HistoryDigest.of(Long.hashCode(nonce)));
         byte[] pending = store.row(RowTypes.PENDING_RAISE, ID);
         if (pending == null) {

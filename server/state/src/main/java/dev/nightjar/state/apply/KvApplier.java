@@ -8,10 +8,10 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import dev.nightjar.fs.DiskReads;
 import dev.nightjar.mvcc.KvView;
-import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.RangeQuery;
 import dev.nightjar.mvcc.RangeResult;
 import dev.nightjar.mvcc.ResponseBudget.Reservation;
+import dev.nightjar.mvcc.StoreWriter;
 import dev.nightjar.mvcc.WriteTxn;
 import dev.nightjar.mvcc.WriteTxn.DeleteResult;
 import dev.nightjar.mvcc.WriteTxn.KeyVersion;
@@ -62,7 +62,7 @@ final class KvApplier {
 
     private static final byte[] NO_END = {};
 
-    private final MvccStore store;
+    private final StoreWriter store;
     private final Lessor lessor;
     private final OperationCounts counts;
     private final long maxGrowthBytes;
@@ -70,7 +70,7 @@ final class KvApplier {
     private long entryMillis;
     private Author author = Author.UNKNOWN;
 
-    KvApplier(MvccStore store, Lessor lessor, OperationCounts counts, long maxGrowthBytes) {
+    KvApplier(StoreWriter store, Lessor lessor, OperationCounts counts, long maxGrowthBytes) {
         this.store = store;
         this.lessor = lessor;
         this.counts = counts;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.state.apply;
 
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreWriter;
 import dev.nightjar.state.auth.AuthStore;
 import dev.nightjar.state.auth.AuthView;
 import dev.nightjar.state.auth.Caller;
@@ -37,7 +37,7 @@ public record Registries(
      * @param leases the table that the store was opened with
      * @param logins notified when tokens become valid or invalid
      */
-    public Registries(MvccStore store, LeaseTable leases, LoginListener logins) {
+    public Registries(StoreWriter store, LeaseTable leases, LoginListener logins) {
         this(
                 new MemberRegistry(store),
                 new AlarmRegistry(store),

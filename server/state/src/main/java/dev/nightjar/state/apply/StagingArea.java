@@ -4,7 +4,7 @@
  */
 package dev.nightjar.state.apply;
 
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreWriter;
 import dev.nightjar.proto.internal.StagedSnapshot;
 import dev.nightjar.state.cluster.StandbyRegistry.StagedFile;
 import java.io.IOException;
@@ -29,7 +29,7 @@ public interface StagingArea {
      * @param current the store that it is to replace, whose members, alarms and epochs are kept
      * @param command the entry that the checkpoint ends with
      */
-    Path restore(StagedFile file, MvccStore current, Entry command) throws IOException;
+    Path restore(StagedFile file, StoreWriter current, Entry command) throws IOException;
 
     /** Deletes everything but one file, if that is not null. */
     void retainOnly(@Nullable StagedFile file) throws IOException;

@@ -5,7 +5,7 @@
 package dev.nightjar.state.apply;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreWriter;
 import dev.nightjar.mvcc.stamp.Author;
 import dev.nightjar.mvcc.stamp.Stamp;
 import dev.nightjar.proto.internal.Chunk;
@@ -44,7 +44,7 @@ final class StandbyApplier {
     /** The error of a command that does not fit the state. No client sees it. */
     private static final ApiError WRONG_STATE = ApiError.STANDBY;
 
-    private final MvccStore store;
+    private final StoreWriter store;
     private final Registries registries;
     private final StandbyRegistry standby;
     private final Lessor lessor;
@@ -65,7 +65,7 @@ final class StandbyApplier {
         void install(Path checkpoint) throws IOException;
     }
 
-    StandbyApplier(MvccStore store, Registries registries, KvApplier kv, StagingArea staging, Target target) {
+    StandbyApplier(StoreWriter store, Registries registries, KvApplier kv, StagingArea staging, Target target) {
         this.store = store;
         this.registries = registries;
         this.standby = registries.standby();

@@ -5,12 +5,12 @@
 package dev.nightjar.state.apply;
 
 import dev.nightjar.mvcc.KvView;
-import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.RangeQuery;
 import dev.nightjar.mvcc.RangeResult;
 import dev.nightjar.mvcc.ReadView;
 import dev.nightjar.mvcc.ResponseBudget;
 import dev.nightjar.mvcc.RevisionCompactedException;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.proto.etcdserverpb.RequestOp;
 import dev.nightjar.proto.etcdserverpb.ResponseOp;
 import dev.nightjar.proto.etcdserverpb.TxnRequest;
@@ -24,7 +24,7 @@ public final class TxnReader {
     private TxnReader() {}
 
     /** Executes a transaction that has passed {@link RequestChecks} and is read-only. */
-    public static Result read(MvccStore store, TxnRequest request, ResponseBudget budget) {
+    public static Result read(StoreReader store, TxnRequest request, ResponseBudget budget) {
         try (ReadView view = store.view(0)) {
             long revision = view.revision();
             ViewSource source = new ViewSource(view);

@@ -8,7 +8,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreWriter;
 import dev.nightjar.mvcc.rows.Row;
 import dev.nightjar.mvcc.rows.RowTypes;
 import dev.nightjar.proto.authpb.Permission;
@@ -53,7 +53,7 @@ public final class AuthStore {
     private static final Comparator<Permission> BY_KEY =
             Comparator.comparing(Permission::getKey, ByteString.unsignedLexicographicalComparator());
 
-    private final MvccStore store;
+    private final StoreWriter store;
     private final LoginListener listener;
     private NameTable<AuthUser> users = NameTable.empty();
     private NameTable<Role> roles = NameTable.empty();
@@ -64,7 +64,7 @@ public final class AuthStore {
     private volatile AuthView view = AuthView.INITIAL;
 
     /** Loads the auth state from the store; {@code listener} is notified of new and invalidated tokens. */
-    public AuthStore(MvccStore store, LoginListener listener) {
+    public AuthStore(StoreWriter store, LoginListener listener) {
         this.store = store;
         this.listener = listener;
         load();

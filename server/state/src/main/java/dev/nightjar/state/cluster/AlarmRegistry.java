@@ -5,7 +5,7 @@
 package dev.nightjar.state.cluster;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreWriter;
 import dev.nightjar.mvcc.rows.Row;
 import dev.nightjar.mvcc.rows.RowTypes;
 import dev.nightjar.proto.etcdserverpb.AlarmMember;
@@ -24,10 +24,10 @@ import java.util.Set;
 public final class AlarmRegistry {
     private static final byte[] NO_BODY = {};
 
-    private final MvccStore store;
+    private final StoreWriter store;
     private volatile Set<AlarmMember> alarms = Set.of();
 
-    public AlarmRegistry(MvccStore store) {
+    public AlarmRegistry(StoreWriter store) {
         this.store = store;
         reload();
     }

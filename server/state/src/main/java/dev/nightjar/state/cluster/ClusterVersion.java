@@ -4,7 +4,7 @@
  */
 package dev.nightjar.state.cluster;
 
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreWriter;
 import dev.nightjar.mvcc.rows.Row;
 import dev.nightjar.mvcc.rows.RowTypes;
 import dev.nightjar.state.ApiError;
@@ -26,7 +26,7 @@ public final class ClusterVersion {
     private static final byte[] DECIDED_ROW = bytes("version");
     private static final byte[] TARGET_ROW = bytes("downgrade");
 
-    private final MvccStore store;
+    private final StoreWriter store;
     private volatile State state;
 
     /** @param target the target of the downgrade in progress, or null */
@@ -36,7 +36,7 @@ public final class ClusterVersion {
         }
     }
 
-    public ClusterVersion(MvccStore store) {
+    public ClusterVersion(StoreWriter store) {
         this.store = store;
         this.state = read(store);
     }
@@ -46,12 +46,12 @@ public final class ClusterVersion {
         state = read(store);
     }
 
-    private static State read(MvccStore store) {
+    private static State read(StoreWriter store) {
         MinorVersion decided = row(store, DECIDED_ROW);
         return new State(decided == null ? INITIAL : decided, row(store, TARGET_ROW));
     }
 
-    private static @Nullable MinorVersion row(MvccStore store, byte[] id) {
+    private static @Nullable MinorVersion row(StoreWriter store, byte[] id) {
         for (Row row : store.rows(RowTypes.CLUSTER_VERSION)) {
             if (Arrays.equals(row.id(), id)) {
                 return MinorVersion.parse(new String(row.body(), StandardCharsets.US_ASCII));

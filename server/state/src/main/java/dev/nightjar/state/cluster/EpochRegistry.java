@@ -4,7 +4,7 @@
  */
 package dev.nightjar.state.cluster;
 
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreWriter;
 import dev.nightjar.mvcc.rows.Row;
 import dev.nightjar.mvcc.rows.RowTypes;
 import dev.nightjar.state.cluster.Timeline.Epoch;
@@ -34,7 +34,7 @@ public final class EpochRegistry {
     /** Separates the IDs of one proposal that two histories have committed in different terms. */
     private static final long TERM_MULTIPLIER = 0x9e3779b97f4a7c15L;
 
-    private final MvccStore store;
+    private final StoreWriter store;
     private volatile Timeline timeline;
 
     /** The epoch that the current entry would start. */
@@ -43,12 +43,12 @@ public final class EpochRegistry {
     /** The index of the last entry, which may not be published yet. */
     private long lastIndex;
 
-    public EpochRegistry(MvccStore store) {
+    public EpochRegistry(StoreWriter store) {
         this.store = store;
         this.timeline = read(store);
     }
 
-    private static Timeline read(MvccStore store) {
+    private static Timeline read(StoreWriter store) {
         List<Epoch> epochs = new ArrayList<>();
         for (Row row : store.rows(RowTypes.EPOCH)) {
             ByteBuffer body = ByteBuffer.wrap(row.body());

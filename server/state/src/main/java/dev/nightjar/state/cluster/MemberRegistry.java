@@ -5,7 +5,7 @@
 package dev.nightjar.state.cluster;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreWriter;
 import dev.nightjar.mvcc.rows.Row;
 import dev.nightjar.mvcc.rows.RowTypes;
 import dev.nightjar.proto.etcdserverpb.Member;
@@ -34,7 +34,7 @@ public final class MemberRegistry {
 
     private static final byte[] NO_BODY = {};
 
-    private final MvccStore store;
+    private final StoreWriter store;
     private final TreeMap<Long, Member> members = new TreeMap<>(Long::compareUnsigned);
     private volatile List<Member> memberList = List.of();
     private volatile Map<Long, Member> removed = Map.of();
@@ -42,7 +42,7 @@ public final class MemberRegistry {
     /** Includes a replica for as long as {@link #memberList} does, so that it never appears as an ordinary learner. */
     private final Set<Long> replicas = ConcurrentHashMap.newKeySet();
 
-    public MemberRegistry(MvccStore store) {
+    public MemberRegistry(StoreWriter store) {
         this.store = store;
         reload();
     }

@@ -5,7 +5,7 @@
 package dev.nightjar.state.cluster;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreWriter;
 import dev.nightjar.mvcc.rows.RowTypes;
 import dev.nightjar.proto.internal.StandbyState;
 import dev.nightjar.proto.v1.StandbyStatus;
@@ -22,7 +22,7 @@ public final class StandbyRegistry {
 
     private static final byte[] ID = {};
 
-    private final MvccStore store;
+    private final StoreWriter store;
     private volatile StandbyState state = StandbyState.getDefaultInstance();
     private volatile @Nullable StagedFile staged;
 
@@ -33,7 +33,7 @@ public final class StandbyRegistry {
      */
     public record StagedFile(long id, long bytes) {}
 
-    public StandbyRegistry(MvccStore store) {
+    public StandbyRegistry(StoreWriter store) {
         this.store = store;
         reload();
     }

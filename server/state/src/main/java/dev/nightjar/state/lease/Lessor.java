@@ -5,7 +5,7 @@
 package dev.nightjar.state.lease;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreWriter;
 import dev.nightjar.mvcc.rows.Row;
 import dev.nightjar.mvcc.rows.RowTypes;
 import java.nio.ByteBuffer;
@@ -99,7 +99,7 @@ public final class Lessor {
 
     private static final byte[] CLOCK_ID = {};
 
-    private final MvccStore store;
+    private final StoreWriter store;
     private volatile LeaseTable leases = new LeaseTable();
 
     /** The highest applied timestamp. */
@@ -174,7 +174,7 @@ public final class Lessor {
     public record Expiry(Lease lease, long recordedMillis) {}
 
     /** @param leases the table that backs the store's lease rows */
-    public Lessor(MvccStore store, LeaseTable leases) {
+    public Lessor(StoreWriter store, LeaseTable leases) {
         this.store = store;
         reload(leases);
     }

@@ -7,9 +7,9 @@ package dev.nightjar.state.snapshot;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.mvcc.EtcdRecord;
 import dev.nightjar.mvcc.HistoryDigest;
-import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.PinnedHistory;
 import dev.nightjar.mvcc.Retention;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.mvcc.stamp.Stamp;
 import dev.nightjar.mvcc.storage.FrameInfo;
 import dev.nightjar.state.apply.Registries;
@@ -55,7 +55,7 @@ public final class BaseRecords implements BackupRecord.Cursor, AutoCloseable {
     }
 
     /** Captures the published state. Briefly blocks the apply thread, and must not be called on it. */
-    public static BaseRecords take(MvccStore store, Registries registries) {
+    public static BaseRecords take(StoreReader store, Registries registries) {
         return new BaseRecords(store.betweenBatches(() -> new Captured(
                 PinnedHistory.of(store),
                 registries.lessor().all().toArray(Lease[]::new),

@@ -6,8 +6,8 @@ package dev.nightjar.state.snapshot;
 
 import com.google.protobuf.CodedInputStream;
 import dev.nightjar.mvcc.HistoryDigest;
-import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.RevisionTimes;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.mvcc.rows.RowTypes;
 import dev.nightjar.mvcc.stamp.Stamp;
 import dev.nightjar.mvcc.storage.Backlog;
@@ -61,7 +61,7 @@ public final class ChangeRecords implements BackupRecord.Cursor, AutoCloseable {
      * @param maxBytes the range ends with the frame in which the changes reach this size
      * @return null if the store no longer has all of these changes
      */
-    public static @Nullable ChangeRecords open(MvccStore store, long index, long revision, long maxBytes) {
+    public static @Nullable ChangeRecords open(StoreReader store, long index, long revision, long maxBytes) {
         Backlog.Frames frames = store.openFrames(index);
         if (frames == null) {
             return null;

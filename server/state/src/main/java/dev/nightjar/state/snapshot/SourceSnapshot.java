@@ -7,8 +7,8 @@ package dev.nightjar.state.snapshot;
 import com.google.protobuf.ByteString;
 import dev.nightjar.mvcc.EtcdRecord.RevisionKey;
 import dev.nightjar.mvcc.KvView;
-import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.RangeQuery;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.proto.mvccpb.KeyValue;
 import dev.nightjar.state.auth.AuthSnapshot;
 import dev.nightjar.state.bbolt.Database;
@@ -70,7 +70,7 @@ public final class SourceSnapshot {
      * @param store must not change meanwhile; null if the standby has no data yet
      * @throws IOException if a restore would fail
      */
-    public Content examine(@Nullable MvccStore store) throws IOException {
+    public Content examine(@Nullable StoreReader store) throws IOException {
         Database source = Database.open(database);
         Comparison comparison = new Comparison(store);
         StampBucket.Reader stamps = new StampBucket.Reader(source);
@@ -86,7 +86,7 @@ public final class SourceSnapshot {
 
     private final class Comparison {
 
-        private final @Nullable MvccStore store;
+        private final @Nullable StoreReader store;
         private final long ownRevision;
 
         /** The keys whose last change so far differs. A later one may have replaced it and not be compacted yet. */
@@ -96,7 +96,7 @@ public final class SourceSnapshot {
         private long bytes;
         private @Nullable String conflict;
 
-        Comparison(@Nullable MvccStore store) {
+        Comparison(@Nullable StoreReader store) {
             this.store = store;
             ownRevision = store == null ? 0 : store.publishedRevision();
         }
@@ -126,7 +126,7 @@ public final class SourceSnapshot {
             }
         }
 
-        private boolean own(MvccStore standby, KeyValue change, Predicate<@Nullable KvView> test) {
+        private boolean own(StoreReader standby, KeyValue change, Predicate<@Nullable KvView> test) {
             return standby.range(
                     RangeQuery.of(change.getKey().toByteArray()),
                     result -> test.test(

@@ -8,6 +8,7 @@ import dev.nightjar.fs.FileHandle;
 import dev.nightjar.fs.FileSystem;
 import dev.nightjar.mvcc.HistoryDigest;
 import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreWriter;
 import dev.nightjar.mvcc.rows.RowTypes;
 import dev.nightjar.mvcc.storage.engine.SegmentLog;
 import dev.nightjar.state.apply.Registries;
@@ -84,7 +85,7 @@ public final class StagingDirectory implements StagingArea {
     }
 
     @Override
-    public Path restore(StagedFile file, MvccStore current, Entry command) throws IOException {
+    public Path restore(StagedFile file, StoreWriter current, Entry command) throws IOException {
         deleteTree(directory.resolve(STORE));
         Path checkpoint = directory.resolve(CHECKPOINT);
         deleteTree(checkpoint);
@@ -111,7 +112,7 @@ public final class StagingDirectory implements StagingArea {
         return checkpoint;
     }
 
-    private static void writeRegistries(Database source, MvccStore store, Registries registries, Entry command)
+    private static void writeRegistries(Database source, StoreWriter store, Registries registries, Entry command)
             throws IOException {
         var state = new RestoredState(store, registries, command.index(), command.term());
         source.read(Buckets.LEASE, (_, value) -> {

@@ -8,9 +8,9 @@ import static dev.nightjar.state.snapshot.Buckets.bytes;
 
 import dev.nightjar.mvcc.EtcdRecord;
 import dev.nightjar.mvcc.EtcdRecord.RevisionKey;
-import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.PinnedHistory;
 import dev.nightjar.mvcc.Retention;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.state.apply.Registries;
 import dev.nightjar.state.auth.AuthSnapshot;
@@ -57,7 +57,7 @@ public final class StoreBackup implements AutoCloseable {
      * Captures the published state; the caller closes the result. Briefly blocks the apply thread, and must not be
      * called on it.
      */
-    public static StoreBackup take(MvccStore store, Registries registries) {
+    public static StoreBackup take(StoreReader store, Registries registries) {
         CapturedState state = store.betweenBatches(() -> new CapturedState(
                 PinnedHistory.of(store),
                 registries.lessor().all().toArray(Lease[]::new),

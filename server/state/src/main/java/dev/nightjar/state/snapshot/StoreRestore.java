@@ -8,8 +8,8 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
 import dev.nightjar.mvcc.EtcdRecord.RevisionKey;
-import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.RevisionTimes;
+import dev.nightjar.mvcc.StoreWriter;
 import dev.nightjar.mvcc.offline.HistoryWriter;
 import dev.nightjar.mvcc.stamp.Stamp;
 import dev.nightjar.mvcc.storage.RecordStore;
@@ -224,7 +224,7 @@ public final class StoreRestore implements RestoreSource {
     }
 
     /** Writes the rows that belong to the history. */
-    void writeHistoryRows(MvccStore target) {
+    void writeHistoryRows(StoreWriter target) {
         if (bumpedRevision != 0) {
             target.putRaisedRevision(bumpedRevision);
         }
@@ -292,13 +292,13 @@ public final class StoreRestore implements RestoreSource {
         /** Bounds the size of a frame, as the number of leases is unlimited. */
         private static final long FRAME_BYTES = 1 << 20;
 
-        final MvccStore store;
+        final StoreWriter store;
         final Registries registries;
         private final long index;
         private final long term;
 
         /** @param index Raft index that the restored state corresponds to */
-        public RestoredState(MvccStore store, Registries registries, long index, long term) {
+        public RestoredState(StoreWriter store, Registries registries, long index, long term) {
             this.store = store;
             this.registries = registries;
             this.index = index;

@@ -23,6 +23,7 @@ import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.library.dependencies.SlicesRuleDefinition;
+import dev.nightjar.mvcc.StoreWriter;
 import java.nio.file.Files;
 import java.util.Arrays;
 import java.util.List;
@@ -434,6 +435,19 @@ Map.entry("embedded", List.of("member")));
         assertThat(result.getFailureReport().getDetails())
                 .anyMatch(detail -> detail.contains("nanoTime"))
                 .anyMatch(detail -> detail.contains("ThreadCreator"));
+    }
+
+    @Test
+    void only_the_state_machine_and_the_owners_of_a_store_have_its_writer() {
+        noClasses()
+                .that()
+                .resideOutsideOfPackages(packages("mvcc state node.datadir"))
+                .and()
+                .haveNameNotMatching(".*\\.(NodeState|NodeStateMachine|StoreMaintenance|ScratchStore)")
+                .should()
+                .dependOnClassesThat()
+                .areAssignableTo(StoreWriter.class)
+                .check(ALL);
     }
 
     @Test

@@ -14,7 +14,7 @@ import java.util.stream.Stream;
 
 /** The methods that modify the store. */
 final class StoreWrites {
-    private static final String STORE = "dev.nightjar.mvcc.MvccStore";
+    private static final String STORE = "dev.nightjar.mvcc.StoreWriter";
 
     /** Methods that write, compact, commit or publish keys. */
     static final Map<String, Set<String>> KEYS = Map.of(
@@ -23,7 +23,7 @@ final class StoreWrites {
             "dev.nightjar.mvcc.WriteTxn",
             Set.of("put", "delete", "deleteExisting", "end"));
 
-    /** Methods that write metadata rows. Each kind of row belongs to a registry in core, which the apply path calls. */
+    /** Methods that write metadata rows. Each kind of row belongs to a registry, which the apply path calls. */
     static final Map<String, Set<String>> ROWS = Map.of(STORE, Set.of("putRow", "removeRow"));
 
     private StoreWrites() {}
@@ -31,8 +31,7 @@ final class StoreWrites {
     static DescribedPredicate<JavaMethodCall> call(Map<String, Set<String>> methods) {
         return DescribedPredicate.describe(
                 "modify the store",
-                call -> methods.getOrDefault(call.getTargetOwner().getName(), Set.of())
-                        .contains(call.getName()));
+                call -> methods.entrySet().stream().anyMatch(type -> type.getValue().contains(call.getName()) && call.getTargetOwner().isAssignableTo(type.getKey())));
     }
 
     /** Returns the listed methods that no longer exist. A rename would otherwise disable the rule silently. */
