@@ -11,7 +11,7 @@
  * the {@link dev.nightjar.wire.EventLoops}. Start with {@link dev.nightjar.wire.RawCall}.
  *
  * <p>The sub-packages, each depending only on those before it, are {@code transport}, {@code http1}, {@code http2},
- * {@code grpc}, {@code server}, {@code client} and {@code inprocess}.
+ * {@code grpc}, {@code server}, {@code outbound} and {@code inprocess}.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.wire;

@@ -4,7 +4,7 @@
  */
 /**
  * Implements {@link dev.nightjar.consensus.Consensus} with SOFAJRaft. Only JRaft's Raft core is used: the
- * {@code storage} and {@code rpc} sub-packages replace its storage and networking, and it runs on the member's own
+ * {@code persistence} and {@code rpc} sub-packages replace its storage and networking, and it runs on the member's own
  * threads. No other package depends on JRaft. Each class that works around a JRaft behavior describes that behavior in
  * its Javadoc.
  *

@@ -8,7 +8,7 @@
  * <p>Durability comes from the Raft log. The store guarantees only that a frame survives a crash entirely or not at
  * all, and that its applied index matches the records up to it.
  *
- * <p>Start with {@link dev.nightjar.mvcc.storage.RecordStore}. It is implemented in {@code storage.log}, on top of
+ * <p>Start with {@link dev.nightjar.mvcc.storage.RecordStore}. It is implemented in {@code storage.engine}, on top of
  * {@code storage.segment}.
  */
 @org.jspecify.annotations.NullMarked
