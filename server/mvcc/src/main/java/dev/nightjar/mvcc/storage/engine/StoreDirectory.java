@@ -61,7 +61,7 @@ final class StoreDirectory implements AutoCloseable {
 
     /** Creates the directory if needed, locks it, and deletes stale data directories. */
     static StoreDirectory open(FileSystem files, Path root) throws IOException {
-        files.createDirectories(root);
+        files.createDirectoriesDurably(root);
         StoreDirectory directory = new StoreDirectory(files, root, files.lock(root.resolve(LOCK)));
         try {
             directory.load();
