@@ -17,10 +17,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.fs.FileSystem;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.mvcc.offline.StoreCheck;
 import dev.nightjar.mvcc.offline.StoreStats;
 import dev.nightjar.mvcc.storage.CorruptStoreException;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
 import dev.nightjar.mvcc.storage.engine.CheckResult;
 import dev.nightjar.mvcc.storage.engine.CheckResult.Finding;
 import java.io.IOException;

@@ -17,8 +17,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.fs.testing.TestFileSystems;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
 import dev.nightjar.mvcc.storage.RecordStore.PendingCheckpoint;
 import dev.nightjar.mvcc.storage.engine.SegmentLog;
 import java.io.IOException;
@@ -38,8 +38,8 @@ class CheckpointCopyTest {
     private final FaultyFileSystem files = new FaultyFileSystem();
 
     @BeforeEach
-    void createTarget() {
-        files.createDirectories(COPY);
+    void createTarget() throws IOException {
+        files.createDirectoriesDurably(COPY);
         files.limitLinks(0);
     }
 

@@ -21,12 +21,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.fs.testing.TestFileSystems;
 import dev.nightjar.mvcc.index.IndexCompaction;
 import dev.nightjar.mvcc.index.IndexScan;
 import dev.nightjar.mvcc.range.KeyRange;
 import dev.nightjar.mvcc.range.KeyRangeSet;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
 import dev.nightjar.mvcc.storage.MemoryRecordStore;
 import dev.nightjar.mvcc.storage.RecordStore;
 import dev.nightjar.mvcc.storage.engine.SegmentLog;

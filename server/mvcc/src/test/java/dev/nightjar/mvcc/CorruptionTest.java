@@ -16,8 +16,8 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.mvcc.storage.CorruptStoreException;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
 import dev.nightjar.mvcc.storage.engine.SegmentLog;
 import java.io.IOException;
 import java.io.UncheckedIOException;

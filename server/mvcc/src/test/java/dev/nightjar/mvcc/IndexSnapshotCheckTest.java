@@ -15,9 +15,9 @@ import static dev.nightjar.mvcc.StoreTestUtil.putMany;
 import static dev.nightjar.mvcc.StoreTestUtil.writeSnapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.mvcc.index.KeyIndex;
 import dev.nightjar.mvcc.offline.StoreCheck;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
 import java.io.IOException;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;

@@ -17,7 +17,7 @@ import static dev.nightjar.mvcc.StoreTestUtil.putMany;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.mvcc.storage.MemoryRecordStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;

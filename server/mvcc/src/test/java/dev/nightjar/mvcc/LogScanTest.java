@@ -6,9 +6,9 @@ package dev.nightjar.mvcc;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.mvcc.range.KeyRange;
 import dev.nightjar.mvcc.scan.LogScan;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
 import dev.nightjar.proto.v1.LogEntry;
 import dev.nightjar.proto.v1.LogRequest;
 import dev.nightjar.proto.v1.LogResponse;

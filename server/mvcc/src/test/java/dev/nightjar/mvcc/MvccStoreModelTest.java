@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.fs.testing.TestFileSystems;
 import dev.nightjar.mvcc.RangeQuery.RevisionFilter;
 import dev.nightjar.mvcc.RangeQuery.SortOrder;
@@ -20,7 +21,6 @@ import dev.nightjar.mvcc.index.KeyBytes;
 import dev.nightjar.mvcc.range.KeyRange;
 import dev.nightjar.mvcc.stamp.Author;
 import dev.nightjar.mvcc.stamp.Stamp;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
 import dev.nightjar.mvcc.storage.MemoryRecordStore;
 import dev.nightjar.mvcc.storage.RecordStore;
 import dev.nightjar.mvcc.storage.engine.SegmentLog;

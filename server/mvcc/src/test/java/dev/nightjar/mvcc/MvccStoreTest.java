@@ -22,10 +22,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.management.ThreadMXBean;
 import dev.nightjar.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.mvcc.WriteTxn.DeleteResult;
 import dev.nightjar.mvcc.index.KeyBytes;
 import dev.nightjar.mvcc.rows.Rows;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
 import dev.nightjar.mvcc.storage.Frame;
 import dev.nightjar.mvcc.storage.Frame.RecordFields;
 import dev.nightjar.mvcc.storage.FrameInfo;

@@ -15,11 +15,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.mvcc.RangeCursor.ReadTooLargeException;
 import dev.nightjar.mvcc.RangeQuery.RevisionFilter;
 import dev.nightjar.mvcc.RangeQuery.SortOrder;
 import dev.nightjar.mvcc.RangeQuery.SortTarget;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
 import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import dev.nightjar.proto.mvccpb.KeyValue;
 import java.io.ByteArrayOutputStream;

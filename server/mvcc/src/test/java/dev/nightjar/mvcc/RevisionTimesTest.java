@@ -6,9 +6,9 @@ package dev.nightjar.mvcc;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.mvcc.stamp.Author;
 import dev.nightjar.mvcc.stamp.Stamp;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
 import dev.nightjar.mvcc.storage.MemoryRecordStore;
 import dev.nightjar.proto.v1.LogEntry;
 import java.io.IOException;

@@ -9,9 +9,9 @@ import static dev.nightjar.mvcc.StoreTestUtil.commit;
 import static dev.nightjar.mvcc.StoreTestUtil.delete;
 import static dev.nightjar.mvcc.StoreTestUtil.put;
 
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.mvcc.stamp.Author;
 import dev.nightjar.mvcc.stamp.Stamp;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

@@ -18,9 +18,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.fs.testing.TestFileSystems;
 import dev.nightjar.mvcc.storage.CorruptStoreException;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

@@ -24,9 +24,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.mvcc.WriteTxn.DeleteResult;
 import dev.nightjar.mvcc.rows.Rows;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

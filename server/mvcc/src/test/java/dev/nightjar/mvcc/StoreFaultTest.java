@@ -8,7 +8,7 @@ import static dev.nightjar.mvcc.StoreTestUtil.options;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.fs.testing.AlsoWithWindowsRules;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.mvcc.storage.StoreFailedException;
 import dev.nightjar.mvcc.storage.engine.SegmentLog;
 import java.io.IOException;
@@ -205,9 +205,9 @@ class StoreFaultTest {
 
         private void checkpoint(MvccStore store) {
             Path target = Path.of("/checkpoint" + checkpoints++);
-            disk.createDirectories(target);
             store.rollSegment();
             try {
+                disk.createDirectoriesDurably(target);
                 store.checkpoint(target);
                 complete.put(target, batches.size());
             } catch (IOException e) {

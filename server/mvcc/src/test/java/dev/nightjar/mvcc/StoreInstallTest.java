@@ -10,7 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.fs.testing.AlsoWithWindowsRules;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.mvcc.storage.StoreFailedException;
 import dev.nightjar.mvcc.storage.engine.SegmentLog;
 import java.io.IOException;
@@ -107,7 +107,7 @@ class StoreInstallTest {
                     batches.apply(leader, batches.size());
                     runMaintenance(leader);
                 }
-                disk.createDirectories(snapshot);
+                disk.createDirectoriesDurably(snapshot);
                 leader.rollSegment();
                 leader.checkpoint(snapshot);
             }

@@ -12,10 +12,10 @@ import static dev.nightjar.mvcc.StoreTestUtil.put;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.fs.testing.TestFileSystems;
 import dev.nightjar.mvcc.range.KeyRange;
 import dev.nightjar.mvcc.scan.LogScan;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
 import dev.nightjar.mvcc.storage.engine.SegmentLog;
 import dev.nightjar.proto.v1.LogEntry;
 import dev.nightjar.proto.v1.LogRequest;

@@ -15,9 +15,9 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.mvcc.scan.UsageScan;
 import dev.nightjar.mvcc.scan.UsageScan.KeySize;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
 import dev.nightjar.mvcc.storage.StoredRecord;
 import dev.nightjar.proto.mvccpb.KeyValue;
 import java.io.IOException;

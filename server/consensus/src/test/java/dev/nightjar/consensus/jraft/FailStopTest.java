@@ -17,7 +17,7 @@ import dev.nightjar.consensus.Proposal;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.consensus.RecordingStateMachine;
 import dev.nightjar.consensus.Transport;
-import dev.nightjar.consensus.log.FaultyLogFileSystem;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -47,15 +47,15 @@ class FailStopTest {
     @TempDir
     Path directory;
 
-    private final FaultyLogFileSystem logFiles = new FaultyLogFileSystem();
-    private final FaultyLogFileSystem voteFiles = new FaultyLogFileSystem();
+    private final FaultyFileSystem logFiles = new FaultyFileSystem();
+    private final FaultyFileSystem voteFiles = new FaultyFileSystem();
 
     private ConsensusConfig config() {
         return ConsensusConfig.of(
                 SELF, List.of(SELF), directory.resolve("wal"), directory.resolve("snap"), System::nanoTime);
     }
 
-    private Consensus start(RecordingStateMachine machine, FaultyLogFileSystem log, FaultyLogFileSystem vote)
+    private Consensus start(RecordingStateMachine machine, FaultyFileSystem log, FaultyFileSystem vote)
             throws IOException {
         return JraftConsensus.start(MemberDisks.mount(config(), log, vote), machine, Transport.none());
     }
@@ -73,8 +73,8 @@ class FailStopTest {
     }
 
     @ParameterizedTest
-    @EnumSource(FaultyLogFileSystem.Fault.class)
-    void disk_error_stops_the_member_without_losing_acknowledged_entries(FaultyLogFileSystem.Fault fault)
+    @EnumSource(FaultyFileSystem.Fault.class)
+    void disk_error_stops_the_member_without_losing_acknowledged_entries(FaultyFileSystem.Fault fault)
             throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine();
         try (Consensus consensus = start(machine, logFiles, voteFiles)) {
@@ -97,7 +97,7 @@ class FailStopTest {
             assertThat(consensus.status().isLeader()).isFalse();
         }
         RecordingStateMachine after = new RecordingStateMachine();
-        try (Consensus consensus = start(after, logFiles.afterPowerCut(new Random(1)), voteFiles.afterKill())) {
+        try (Consensus consensus = start(after, logFiles.crash(new Random(1)), voteFiles.copy())) {
             after.awaitLeading();
             assertThat(consensus.status().isLeader()).isTrue();
             assertThat(after.commands()).startsWith("c0", "c1", "c2", "c3", "c4", "c5", "c6", "c7", "c8", "c9");
@@ -107,7 +107,7 @@ class FailStopTest {
     @Test
     void failed_vote_write_stops_the_member() throws Exception {
         RecordingStateMachine machine = new RecordingStateMachine();
-        voteFiles.failNext(FaultyLogFileSystem.Fault.ERROR);
+        voteFiles.failNext(FaultyFileSystem.Fault.ERROR);
         try (Consensus consensus = start(machine, logFiles, voteFiles)) {
             machine.awaitFailure();
             assertThat(machine.failure()).isInstanceOf(IOException.class);
@@ -123,11 +123,10 @@ class FailStopTest {
             machine.awaitLeading();
             assertThat(consensus.status().term()).isEqualTo(1);
         }
-        byte[] vote = voteFiles.content("vote");
-        vote[vote.length - 1] ^= 1;
-        FaultyLogFileSystem damaged = voteFiles.afterKill();
-        damaged.damage("vote", vote);
-        assertThatThrownBy(() -> start(new RecordingStateMachine(), logFiles.afterKill(), damaged))
+        Path vote = directory.resolve("snap/vote");
+        FaultyFileSystem damaged = voteFiles.copy();
+        damaged.flip(vote, damaged.content(vote).length - 1, 1);
+        assertThatThrownBy(() -> start(new RecordingStateMachine(), logFiles.copy(), damaged))
                 .isInstanceOf(LogCorruptException.class);
     }
 
@@ -140,15 +139,13 @@ class FailStopTest {
                 RecordingStateMachine.propose(consensus, "c" + i).applied().get(60, TimeUnit.SECONDS);
             }
         }
-        String segment = logFiles.list().stream()
+        String segment = logFiles.list(directory.resolve("wal")).stream()
                 .filter(name -> name.startsWith("log-"))
                 .findFirst()
                 .orElseThrow();
-        byte[] content = logFiles.content(segment);
-        content[40] ^= 1;
-        FaultyLogFileSystem damaged = logFiles.afterKill();
-        damaged.damage(segment, content);
-        assertThatThrownBy(() -> start(new RecordingStateMachine(), damaged, voteFiles.afterKill()))
+        FaultyFileSystem damaged = logFiles.copy();
+        damaged.flip(directory.resolve("wal").resolve(segment), 40, 1);
+        assertThatThrownBy(() -> start(new RecordingStateMachine(), damaged, voteFiles.copy()))
                 .isInstanceOf(LogCorruptException.class)
                 .hasMessageContaining(segment)
                 .hasMessageContaining("offset 32");
@@ -278,7 +275,7 @@ class FailStopTest {
     void close_under_load_completes_every_proposal_once() throws Exception {
         for (int round = 0; round < Integer.getInteger("nightjar.rounds", 1); round++) {
             RecordingStateMachine machine = new RecordingStateMachine();
-            Consensus consensus = start(machine, new FaultyLogFileSystem(), new FaultyLogFileSystem());
+            Consensus consensus = start(machine, new FaultyFileSystem(), new FaultyFileSystem());
             machine.awaitLeading();
             List<CompletableFuture<Long>> proposals = new ArrayList<>();
             CompletableFuture<Void> load = CompletableFuture.runAsync(() -> {

@@ -8,11 +8,11 @@ import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.StateMachine;
 import dev.nightjar.consensus.Transport;
-import dev.nightjar.consensus.log.FaultyLogFileSystem;
 import dev.nightjar.fs.FileHandle;
 import dev.nightjar.fs.FileSystem;
 import dev.nightjar.fs.FileSystem.OpenMode;
 import dev.nightjar.fs.ForwardingFileSystem;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.fs.testing.TestFileSystems;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -22,8 +22,8 @@ import java.util.Random;
 
 /** The fault-injecting file systems of one member: one for the log and one for the vote file. */
 public final class MemberDisks {
-    private FaultyLogFileSystem log = new FaultyLogFileSystem();
-    private FaultyLogFileSystem vote = new FaultyLogFileSystem();
+    private FaultyFileSystem log = new FaultyFileSystem();
+    private FaultyFileSystem vote = new FaultyFileSystem();
 
     /** Starts a member on these file systems. */
     public Consensus start(ConsensusConfig config, StateMachine stateMachine, Transport transport) throws IOException {
@@ -100,13 +100,13 @@ public final class MemberDisks {
 
     /** Simulates a power failure, after which all I/O fails. */
     public void cutPower() {
-        log.failNext(FaultyLogFileSystem.Fault.CRASH);
-        vote.failNext(FaultyLogFileSystem.Fault.CRASH);
+        log.failNext(FaultyFileSystem.Fault.CRASH);
+        vote.failNext(FaultyFileSystem.Fault.CRASH);
     }
 
     /** Recovers from {@link #cutPower}. The member must have been stopped. */
     public void restorePower(Random random) {
-        log = log.afterPowerCut(random);
-        vote = vote.afterPowerCut(random);
+        log = log.crash(random);
+        vote = vote.crash(random);
     }
 }

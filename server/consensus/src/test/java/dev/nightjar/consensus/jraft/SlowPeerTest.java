@@ -20,10 +20,10 @@ import dev.nightjar.consensus.Transport;
 import dev.nightjar.consensus.jraft.rpc.BarrierRpc;
 import dev.nightjar.consensus.jraft.rpc.PeerIds;
 import dev.nightjar.consensus.jraft.rpc.PeerMessages;
-import dev.nightjar.consensus.log.FaultyLogFileSystem;
 import dev.nightjar.fs.FileHandle;
 import dev.nightjar.fs.FileSystem;
 import dev.nightjar.fs.ForwardingFileSystem;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -33,7 +33,6 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
-import java.util.Random;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -60,7 +59,7 @@ class SlowPeerTest {
 
     private final RecordingStateMachine machine = new RecordingStateMachine();
     private final BlockingQueue<Message> sent = new LinkedBlockingQueue<>();
-    private FaultyLogFileSystem voteFiles = new FaultyLogFileSystem();
+    private FaultyFileSystem voteFiles = new FaultyFileSystem();
     private volatile Transport.@Nullable Receiver receiver;
 
     /** Returns a future that completes when the peer agrees to a request. */
@@ -74,7 +73,7 @@ class SlowPeerTest {
             assertThat(requestVote(OTHER, 6, false)).isTrue();
             assertThat(voteFiles.steps() - steps).as("one write and one sync").isEqualTo(2);
             assertThat(heartbeat(OTHER, 6)).isTrue();
-            voteFiles = voteFiles.afterPowerCut(new Random(1));
+            voteFiles = voteFiles.crashLosingWrites(false);
         }
         try (Consensus _ = start(NEVER, voteFiles)) {
             assertThat(requestVote(PEER, 6, false)).isFalse();
@@ -86,7 +85,7 @@ class SlowPeerTest {
     void term_of_an_accepted_leader_survives_power_loss() throws Exception {
         try (Consensus _ = start(NEVER, voteFiles)) {
             assertThat(heartbeat(PEER, 7)).isTrue();
-            voteFiles = voteFiles.afterPowerCut(new Random(1));
+            voteFiles = voteFiles.crashLosingWrites(false);
         }
         try (Consensus _ = start(NEVER, voteFiles)) {
             assertThat(heartbeat(OTHER, 6)).isFalse();
@@ -210,7 +209,7 @@ class SlowPeerTest {
                 ConsensusConfig.Limits.DEFAULT,
                 true,
                 new ConsensusConfig.Environment(System::nanoTime, LogObserver.NONE, FileSystem.real()));
-        return JraftConsensus.start(MemberDisks.mount(config, new FaultyLogFileSystem(), vote), machine, new Peers());
+        return JraftConsensus.start(MemberDisks.mount(config, new FaultyFileSystem(), vote), machine, new Peers());
     }
 
     private boolean requestVote(MemberId candidate, long term, boolean preVote) throws Exception {

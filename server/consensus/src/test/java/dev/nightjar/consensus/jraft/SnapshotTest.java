@@ -14,7 +14,7 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Proposal;
 import dev.nightjar.consensus.RecordingStateMachine;
 import dev.nightjar.consensus.Transport;
-import dev.nightjar.consensus.log.FaultyLogFileSystem;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -35,8 +35,8 @@ class SnapshotTest {
     @TempDir
     Path directory;
 
-    private final FaultyLogFileSystem logFiles = new FaultyLogFileSystem();
-    private final FaultyLogFileSystem voteFiles = new FaultyLogFileSystem();
+    private final FaultyFileSystem logFiles = new FaultyFileSystem();
+    private final FaultyFileSystem voteFiles = new FaultyFileSystem();
 
     private final FailureCounter failures = new FailureCounter();
 
@@ -89,7 +89,7 @@ class SnapshotTest {
             before.awaitLeading();
             write(consensus, "a", 300);
             // Measured first, because a second snapshot with no new entries already truncates the log.
-            long segmentsBefore = segments(logFiles.list());
+            long segmentsBefore = segments(logFiles.list(directory.resolve("wal")));
             long first = consensus.snapshot().get(60, TimeUnit.SECONDS);
             assertThat(first).isEqualTo(consensus.status().appliedIndex());
             assertThat(consensus.snapshot().get(60, TimeUnit.SECONDS)).isEqualTo(first);
@@ -99,7 +99,7 @@ class SnapshotTest {
             latest = consensus.snapshot().get(60, TimeUnit.SECONDS);
             assertThat(consensus.status().snapshotIndex()).isEqualTo(latest);
             write(consensus, "d", 5);
-            logFiles.awaitNames(names -> segments(names) <= segmentsBefore * 5 / 2);
+            logFiles.awaitNames(directory.resolve("wal"), names -> segments(names) <= segmentsBefore * 5 / 2);
         }
         AtomicLong replayed = new AtomicLong();
         RecordingStateMachine after = new RecordingStateMachine() {

@@ -7,6 +7,7 @@ package dev.nightjar.consensus.log;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -49,31 +50,31 @@ class LogCrashTest {
     }
 
     private static void crashAtEveryStep(long seed) throws IOException {
-        FaultyLogFileSystem faultFree = new FaultyLogFileSystem();
+        FaultyFileSystem faultFree = new FaultyFileSystem();
         run(faultFree, new Random(seed), new Model());
         int steps = faultFree.steps();
         assertThat(steps).isGreaterThan(OPERATIONS);
         for (int step = 0; step < steps; step++) {
-            FaultyLogFileSystem files = new FaultyLogFileSystem();
-            files.failAt(step, FaultyLogFileSystem.Fault.CRASH);
+            FaultyFileSystem files = new FaultyFileSystem();
+            files.failAfter(step, FaultyFileSystem.Fault.CRASH);
             Model model = new Model();
             Operation inFlight = run(files, new Random(seed), model);
-            FaultyLogFileSystem after = files.afterPowerCut(new Random(seed * 31 + step));
+            FaultyFileSystem after = files.crash(new Random(seed * 31 + step));
             checkTwice(after, model, inFlight, seed * 17 + step);
         }
     }
 
     /** Injects a second power loss during recovery, then recovers again. */
-    private static void checkTwice(FaultyLogFileSystem after, Model model, Operation inFlight, long seed)
+    private static void checkTwice(FaultyFileSystem after, Model model, Operation inFlight, long seed)
             throws IOException {
-        FaultyLogFileSystem again = after.afterKill();
-        again.failAt((int) Math.floorMod(seed, 4L), FaultyLogFileSystem.Fault.CRASH);
+        FaultyFileSystem again = after.copy();
+        again.failAfter((int) Math.floorMod(seed, 4L), FaultyFileSystem.Fault.CRASH);
         try (RaftLog log = TestLogs.open(again)) {
             check(log, model, inFlight);
         } catch (IOException powerCut) {
             assertThat(powerCut).hasMessageContaining("power");
         }
-        again = again.afterPowerCut(new Random(seed));
+        again = again.crash(new Random(seed));
         try (RaftLog log = TestLogs.open(again)) {
             check(log, model, inFlight);
             long next = log.lastIndex() + 1;
@@ -115,7 +116,7 @@ class LogCrashTest {
     }
 
     /** Runs random operations and returns the one that power loss interrupted. */
-    private static Operation run(FaultyLogFileSystem files, Random random, Model model) {
+    private static Operation run(FaultyFileSystem files, Random random, Model model) {
         Operation inFlight = new Operation.None();
         try (RaftLog log = TestLogs.open(files)) {
             for (int i = 0; i < OPERATIONS; i++) {

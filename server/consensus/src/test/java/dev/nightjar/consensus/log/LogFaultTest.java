@@ -12,6 +12,7 @@ import dev.nightjar.fs.FileHandle;
 import dev.nightjar.fs.FileSystem;
 import dev.nightjar.fs.FileSystem.OpenMode;
 import dev.nightjar.fs.ForwardingFileSystem;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -23,17 +24,17 @@ import org.junit.jupiter.params.provider.EnumSource;
 class LogFaultTest {
 
     @ParameterizedTest
-    @EnumSource(FaultyLogFileSystem.Fault.class)
-    void io_error_fails_the_log_and_keeps_acknowledged_entries(FaultyLogFileSystem.Fault fault) throws Exception {
-        FaultyLogFileSystem faultFree = new FaultyLogFileSystem();
+    @EnumSource(FaultyFileSystem.Fault.class)
+    void io_error_fails_the_log_and_keeps_acknowledged_entries(FaultyFileSystem.Fault fault) throws Exception {
+        FaultyFileSystem faultFree = new FaultyFileSystem();
         fill(faultFree);
         boolean failedOnce = false;
         for (int step = 0; step < faultFree.steps(); step++) {
-            FaultyLogFileSystem files = new FaultyLogFileSystem();
-            files.failAt(step, fault);
+            FaultyFileSystem files = new FaultyFileSystem();
+            files.failAfter(step, fault);
             long acknowledged = fill(files);
             failedOnce |= acknowledged < 200;
-            try (RaftLog log = TestLogs.open(files.afterPowerCut(new Random(step)))) {
+            try (RaftLog log = TestLogs.open(files.crash(new Random(step)))) {
                 assertThat(log.lastIndex()).isBetween(acknowledged, acknowledged + 4);
                 TestLogs.assertContains(log, 1, log.lastIndex());
             }
@@ -42,7 +43,7 @@ class LogFaultTest {
     }
 
     /** Appends 50 groups of four entries, stopping at a failure. Returns the last acknowledged index. */
-    private static long fill(FaultyLogFileSystem files) throws IOException {
+    private static long fill(FaultyFileSystem files) throws IOException {
         long acknowledged = 0;
         RaftLog log;
         try {
@@ -72,7 +73,7 @@ class LogFaultTest {
 
     @Test
     void failed_preallocation_does_not_fail_the_log() throws Exception {
-        FaultyLogFileSystem files = new FaultyLogFileSystem();
+        FaultyFileSystem files = new FaultyFileSystem();
         FailingPreallocation full = new FailingPreallocation(files);
         try (RaftLog log = TestLogs.open(full)) {
             for (int i = 0; i < 100; i++) {
@@ -88,7 +89,7 @@ class LogFaultTest {
 
     @Test
     void log_without_fsync_never_syncs_appends_and_survives_a_kill() throws Exception {
-        FaultyLogFileSystem files = new FaultyLogFileSystem();
+        FaultyFileSystem files = new FaultyFileSystem();
         LogOptions options =
                 new LogOptions(TestLogs.SEGMENT_BYTES, false, System::nanoTime, LogObserver.NONE, task -> {});
         try (RaftLog log = RaftLog.open(files, TestLogs.DIRECTORY, options, entry -> {})) {
@@ -98,7 +99,7 @@ class LogFaultTest {
                 log.append(TestLogs.group(1 + 4L * i, 4, 1));
             }
             assertThat(files.syncs()).isEqualTo(syncs);
-            try (RaftLog after = TestLogs.open(files.afterKill())) {
+            try (RaftLog after = TestLogs.open(files.copy())) {
                 TestLogs.assertContains(after, 1, 20);
             }
         }
@@ -106,7 +107,7 @@ class LogFaultTest {
 
     @Test
     void oversized_state_file_content_is_rejected() throws Exception {
-        StateFile file = new StateFile(new FaultyLogFileSystem(), TestLogs.DIRECTORY.resolve("state"), true);
+        StateFile file = new StateFile(new FaultyFileSystem(), TestLogs.DIRECTORY.resolve("state"), true);
         file.write(new byte[StateFile.MAX_CONTENT_BYTES]);
         assertThat(file.read()).hasSize(StateFile.MAX_CONTENT_BYTES);
         assertThatThrownBy(() -> file.write(new byte[StateFile.MAX_CONTENT_BYTES + 1]))
@@ -115,13 +116,13 @@ class LogFaultTest {
 
     @Test
     void invalid_record_length_causes_no_allocation() throws Exception {
-        FaultyLogFileSystem files = new FaultyLogFileSystem();
+        FaultyFileSystem files = new FaultyFileSystem();
         try (RaftLog log = TestLogs.open(files)) {
             log.append(TestLogs.group(1, 2, 1));
         }
-        String segment = TestLogs.lastSegment(files);
+        Path segment = TestLogs.lastSegment(files);
         for (int length : new int[] {Integer.MAX_VALUE, Integer.MIN_VALUE, -1, 1, 20, LogRecord.MAX_PAYLOAD_BYTES}) {
-            FaultyLogFileSystem damaged = files.afterKill();
+            FaultyFileSystem damaged = files.copy();
             byte[] content = files.content(segment);
             ByteBuffer.wrap(content).putInt(RaftSegmentHeader.BYTES, length);
             damaged.damage(segment, content);

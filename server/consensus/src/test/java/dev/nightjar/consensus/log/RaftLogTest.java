@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.fs.FileSystem;
 import dev.nightjar.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.fs.testing.TestFileSystems;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -22,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 @AlsoWithWindowsRules
 class RaftLogTest {
-    private final FaultyLogFileSystem files = new FaultyLogFileSystem();
+    private final FaultyFileSystem files = new FaultyFileSystem();
 
     @Test
     void new_log_is_empty_and_starts_at_index_one() throws Exception {
@@ -42,7 +43,7 @@ class RaftLogTest {
             }
             TestLogs.assertContains(log, 1, 300);
         }
-        assertThat(files.list()).filteredOn(RaftSegmentHeader::isSegmentName).hasSizeGreaterThan(3);
+        assertThat(files.list(TestLogs.DIRECTORY)).filteredOn(RaftSegmentHeader::isSegmentName).hasSizeGreaterThan(3);
         try (RaftLog log = TestLogs.open(files)) {
             TestLogs.assertContains(log, 1, 300);
             log.append(TestLogs.group(301, 1, 20));
@@ -60,7 +61,7 @@ class RaftLogTest {
                     new LogRecord(2, 1, LogRecord.COMMAND, ByteBuffer.wrap(large)),
                     TestLogs.entry(3, 1, "small")));
         }
-        try (RaftLog log = TestLogs.open(files.afterPowerCut(new Random(2)))) {
+        try (RaftLog log = TestLogs.open(files.crash(new Random(2)))) {
             assertThat(log.lastIndex()).isEqualTo(3);
             LogRecord entry = log.read(2);
             assertThat(entry == null ? null : entry.payload()).isEqualTo(ByteBuffer.wrap(large));
@@ -102,7 +103,7 @@ class RaftLogTest {
             log.truncateSuffix(54);
             TestLogs.assertContains(log, 1, 54);
         }
-        FaultyLogFileSystem after = files.afterPowerCut(new Random(3));
+        FaultyFileSystem after = files.crash(new Random(3));
         try (RaftLog log = TestLogs.open(after)) {
             TestLogs.assertContains(log, 1, 54);
             log.append(TestLogs.group(55, 10, 2));
@@ -125,7 +126,7 @@ class RaftLogTest {
             TestLogs.assertContains(log, 203, 400);
         }
         long before = segments(files);
-        try (RaftLog log = TestLogs.open(files.afterPowerCut(new Random(4)))) {
+        try (RaftLog log = TestLogs.open(files.crash(new Random(4)))) {
             TestLogs.assertContains(log, 203, 400);
         }
         TestLogs.open(files).close();
@@ -138,14 +139,14 @@ class RaftLogTest {
         ByteBuffer large = ByteBuffer.allocate(LogOptions.FIRST_SEGMENT_BYTES);
         try (RaftLog log = TestLogs.open(files)) {
             log.append(List.of(new LogRecord(1, 1, LogRecord.COMMAND, large)));
-            String full = TestLogs.lastSegment(files);
+            Path full = TestLogs.lastSegment(files);
             log.truncatePrefix(2);
-            assertThat(files.list()).doesNotContain(full);
+            assertThat(files.exists(full)).isFalse();
             log.append(TestLogs.group(2, 3, 1));
             log.truncatePrefix(3);
             TestLogs.assertContains(log, 3, 4);
         }
-        try (RaftLog log = TestLogs.open(files.afterPowerCut(new Random(5)))) {
+        try (RaftLog log = TestLogs.open(files.crash(new Random(5)))) {
             TestLogs.assertContains(log, 3, 4);
         }
     }
@@ -176,7 +177,7 @@ class RaftLogTest {
             TestLogs.assertContains(log, 1000, 999);
             log.append(TestLogs.group(1000, 3, 2));
         }
-        try (RaftLog log = TestLogs.open(files.afterPowerCut(new Random(5)))) {
+        try (RaftLog log = TestLogs.open(files.crash(new Random(5)))) {
             TestLogs.assertContains(log, 1000, 1002);
         }
     }
@@ -191,7 +192,7 @@ class RaftLogTest {
             TestLogs.assertContains(log, 7, 6);
             log.append(TestLogs.group(7, 3, 2));
         }
-        try (RaftLog log = TestLogs.open(files.afterPowerCut(new Random(6)))) {
+        try (RaftLog log = TestLogs.open(files.crash(new Random(6)))) {
             TestLogs.assertContains(log, 7, 9);
         }
         assertThat(segments(files)).isEqualTo(1);
@@ -221,11 +222,11 @@ class RaftLogTest {
             long reads = files.reads();
             TestLogs.assertContains(log, 1, 10_000);
             assertThat(files.reads() - reads).isLessThan(20);
-            long bytes = files.bytesRead();
+            long bytes = files.readBytes();
             for (long index = 10_000; index > 0; index -= 1000) {
                 assertThat(log.read(index)).isNotNull();
             }
-            assertThat(files.bytesRead() - bytes).isLessThan(10 * 4096 + 1);
+            assertThat(files.readBytes() - bytes).isLessThan(10 * 4096 + 1);
         }
     }
 
@@ -270,7 +271,7 @@ class RaftLogTest {
         }
     }
 
-    private static long segments(FaultyLogFileSystem files) {
-        return files.list().stream().filter(RaftSegmentHeader::isSegmentName).count();
+    private static long segments(FaultyFileSystem files) {
+        return files.list(TestLogs.DIRECTORY).stream().filter(RaftSegmentHeader::isSegmentName).count();
     }
 }

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.fs.FileHandle;
 import dev.nightjar.fs.ForwardingFileSystem;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -19,7 +20,7 @@ class SegmentPreallocatorTest {
     @Test
     void first_and_later_segments_are_zeroed_one_page_at_a_time() throws IOException {
         IntSummaryStatistics writes = new IntSummaryStatistics();
-        var files = new ForwardingFileSystem(new FaultyLogFileSystem()) {
+        var files = new ForwardingFileSystem(new FaultyFileSystem()) {
             @Override
             public FileHandle open(Path path, OpenMode mode) throws IOException {
                 return new ForwardingFile(path, delegate.open(path, mode)) {

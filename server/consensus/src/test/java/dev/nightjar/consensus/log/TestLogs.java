@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.fs.FileSystem;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.fs.testing.TestFileSystems;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -21,7 +22,7 @@ final class TestLogs {
     /** Small enough for a few groups to fill a segment. */
     static final int SEGMENT_BYTES = 4096;
 
-    /** The log directory on a {@link FaultyLogFileSystem}, which ignores it. */
+    /** The log directory on a {@link FaultyFileSystem}. */
     static final Path DIRECTORY = Path.of("wal");
 
     private TestLogs() {}
@@ -70,10 +71,11 @@ final class TestLogs {
         assertThat(log.read(last + 1)).isNull();
     }
 
-    static String lastSegment(FaultyLogFileSystem files) {
-        return files.list().stream()
+    static Path lastSegment(FaultyFileSystem files) {
+        return files.list(DIRECTORY).stream()
                 .filter(RaftSegmentHeader::isSegmentName)
                 .max(String::compareTo)
+                .map(DIRECTORY::resolve)
                 .orElseThrow();
     }
 }

@@ -9,7 +9,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.consensus.LogCorruptException;
 import dev.nightjar.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -23,13 +25,14 @@ class TornTailTest {
     private static final int GROUP_2 = 3;
     private static final int GROUP_3 = 6;
     private static final int LAST = 8;
+    private static final Path FIRST_FILE = TestLogs.DIRECTORY.resolve("first");
 
-    private final FaultyLogFileSystem files = new FaultyLogFileSystem();
+    private final FaultyFileSystem files = new FaultyFileSystem();
 
     /** The offset of each record in order, then the end offset. */
     private final List<Integer> offsets = new ArrayList<>();
 
-    private String segment = "";
+    private Path segment = Path.of("");
 
     @BeforeEach
     void write() throws Exception {
@@ -66,13 +69,13 @@ class TornTailTest {
         return index;
     }
 
-    private FaultyLogFileSystem with(byte[] content) throws Exception {
-        FaultyLogFileSystem copy = files.afterKill();
+    private FaultyFileSystem with(byte[] content) throws Exception {
+        FaultyFileSystem copy = files.copy();
         copy.damage(segment, content);
         return copy;
     }
 
-    private static void assertEndsWith(FaultyLogFileSystem damaged, int last) throws Exception {
+    private static void assertEndsWith(FaultyFileSystem damaged, int last) throws Exception {
         try (RaftLog log = TestLogs.open(damaged)) {
             TestLogs.assertContains(log, 1, last);
             log.append(TestLogs.group(last + 1, 2, 9));
@@ -136,7 +139,7 @@ class TornTailTest {
             int damaged = lastCompleteBefore(hole) + 1;
             assertThatThrownBy(() -> TestLogs.open(with(content)))
                     .isInstanceOfSatisfying(LogCorruptException.class, e -> {
-                        assertThat(e.file()).isEqualTo("wal/" + segment);
+                        assertThat(e.file()).isEqualTo("wal/" + segment.getFileName());
                         assertThat(e.offset()).isEqualTo(start(damaged));
                     });
         }
@@ -174,7 +177,7 @@ class TornTailTest {
             last--;
         }
         content[last] ^= 1;
-        FaultyLogFileSystem damaged = with(content);
+        FaultyFileSystem damaged = with(content);
         assertThatThrownBy(() -> TestLogs.open(damaged)).isInstanceOf(LogCorruptException.class);
         assertThat(damaged.content(segment)).as("corrupt file is unchanged").isEqualTo(content);
         Arrays.fill(content, last - 40, content.length, (byte) 0);
@@ -185,38 +188,38 @@ class TornTailTest {
     void missing_segment_is_corruption() throws Exception {
         long index = LAST + 1;
         try (RaftLog log = TestLogs.open(files)) {
-            while (files.list().stream()
+            while (files.list(TestLogs.DIRECTORY).stream()
                             .filter(RaftSegmentHeader::isSegmentName)
                             .count()
                     < 3) {
                 log.append(TestLogs.group(index++, 1, 1));
             }
         }
-        List<String> names = files.list().stream()
+        List<String> names = files.list(TestLogs.DIRECTORY).stream()
                 .filter(RaftSegmentHeader::isSegmentName)
                 .sorted()
                 .toList();
-        FaultyLogFileSystem withoutFirst = files.afterKill();
-        withoutFirst.lose(names.getFirst());
+        FaultyFileSystem withoutFirst = files.copy();
+        withoutFirst.lose(TestLogs.DIRECTORY.resolve(names.getFirst()));
         assertThatThrownBy(() -> TestLogs.open(withoutFirst)).isInstanceOf(LogCorruptException.class);
-        FaultyLogFileSystem withoutMiddle = files.afterKill();
-        withoutMiddle.lose(names.get(1));
+        FaultyFileSystem withoutMiddle = files.copy();
+        withoutMiddle.lose(TestLogs.DIRECTORY.resolve(names.get(1)));
         assertThatThrownBy(() -> TestLogs.open(withoutMiddle)).isInstanceOf(LogCorruptException.class);
-        FaultyLogFileSystem withoutNewest = files.afterKill();
-        withoutNewest.lose(names.getLast());
+        FaultyFileSystem withoutNewest = files.copy();
+        withoutNewest.lose(TestLogs.DIRECTORY.resolve(names.getLast()));
         assertThatThrownBy(() -> TestLogs.open(withoutNewest))
                 .isInstanceOf(LogCorruptException.class)
                 .hasMessageContainingAll(names.getLast(), "the newest segment");
-        withoutNewest.lose(names.get(1));
+        withoutNewest.lose(TestLogs.DIRECTORY.resolve(names.get(1)));
         assertThatThrownBy(() -> TestLogs.open(withoutNewest)).isInstanceOf(LogCorruptException.class);
-        FaultyLogFileSystem withoutState = files.afterKill();
-        withoutState.lose("first");
+        FaultyFileSystem withoutState = files.copy();
+        withoutState.lose(FIRST_FILE);
         assertThatThrownBy(() -> TestLogs.open(withoutState)).isInstanceOf(LogCorruptException.class);
     }
 
     @Test
     void missing_last_file_is_corruption() throws Exception {
-        files.lose("last");
+        files.lose(TestLogs.DIRECTORY.resolve("last"));
         assertThatThrownBy(() -> TestLogs.open(files))
                 .isInstanceOf(LogCorruptException.class)
                 .hasMessageContainingAll("last", "the file is missing");
@@ -224,11 +227,11 @@ class TornTailTest {
 
     @Test
     void bit_flip_in_the_first_file_is_corruption() throws Exception {
-        for (int i = 0; i < files.content("first").length; i++) {
-            byte[] content = files.content("first");
+        for (int i = 0; i < files.content(FIRST_FILE).length; i++) {
+            byte[] content = files.content(FIRST_FILE);
             content[i] ^= 0x02;
-            FaultyLogFileSystem damaged = files.afterKill();
-            damaged.damage("first", content);
+            FaultyFileSystem damaged = files.copy();
+            damaged.damage(FIRST_FILE, content);
             assertThatThrownBy(() -> TestLogs.open(damaged)).isInstanceOf(IOException.class);
         }
     }

@@ -4,7 +4,7 @@
  */
 /**
  * Tests of the Raft log, including crashes and I/O faults injected by
- * {@link dev.nightjar.consensus.log.FaultyLogFileSystem}.
+ * {@link dev.nightjar.fs.testing.FaultyFileSystem}.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.consensus.log;

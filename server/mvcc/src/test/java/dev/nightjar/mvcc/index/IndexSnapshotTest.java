@@ -20,6 +20,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.fs.FileSystem.OpenMode;
 import dev.nightjar.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.fs.testing.TestFileSystems;
 import dev.nightjar.mvcc.KvView;
 import dev.nightjar.mvcc.MvccStore;
@@ -27,7 +28,6 @@ import dev.nightjar.mvcc.RangeQuery;
 import dev.nightjar.mvcc.StoreTestUtil;
 import dev.nightjar.mvcc.WriteTxn;
 import dev.nightjar.mvcc.rows.Rows;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
 import dev.nightjar.mvcc.storage.IndexSnapshotReader;
 import dev.nightjar.mvcc.storage.IndexSnapshotWriter;
 import dev.nightjar.mvcc.storage.RecordStore;

@@ -21,8 +21,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.fs.FileHandle;
 import dev.nightjar.fs.FileSystem.OpenMode;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.mvcc.MvccStore;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
 import dev.nightjar.mvcc.storage.StoreFailedException;
 import dev.nightjar.mvcc.storage.engine.CheckResult;
 import dev.nightjar.mvcc.storage.engine.CheckResult.Finding;

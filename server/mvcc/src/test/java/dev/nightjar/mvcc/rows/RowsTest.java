@@ -12,9 +12,9 @@ import static dev.nightjar.mvcc.StoreTestUtil.put;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.StoreTestUtil;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Iterator;

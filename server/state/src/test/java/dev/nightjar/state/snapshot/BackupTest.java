@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.fs.testing.TestFileSystems;
 import dev.nightjar.mvcc.Change;
 import dev.nightjar.mvcc.MvccStore;
@@ -20,7 +21,6 @@ import dev.nightjar.mvcc.StoreTestUtil;
 import dev.nightjar.mvcc.WriteTxn;
 import dev.nightjar.mvcc.stamp.Author;
 import dev.nightjar.mvcc.stamp.Stamp;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
 import dev.nightjar.mvcc.storage.engine.SegmentLog;
 import dev.nightjar.proto.authpb.Role;
 import dev.nightjar.proto.authpb.User;

@@ -14,10 +14,10 @@ import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.LostStateException;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.jraft.rpc.PeerIds;
-import dev.nightjar.consensus.log.FaultyLogFileSystem;
 import dev.nightjar.consensus.log.LogOptions;
 import dev.nightjar.consensus.log.LogRecord;
 import dev.nightjar.consensus.log.RaftLog;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -60,7 +60,7 @@ class LogStorageAdapterTest {
             @Override
             public void onTruncate(long lastIndexKept) {}
         };
-        try (RaftLog log = RaftLog.open(new FaultyLogFileSystem(), Path.of("wal"), options, _ -> {})) {
+        try (RaftLog log = RaftLog.open(new FaultyFileSystem(), Path.of("wal"), options, _ -> {})) {
             for (int index = 1; index <= 3; index++) {
                 log.append(List.of(new LogRecord(index, 1, LogRecord.COMMAND, ByteBuffer.allocate(1))));
             }

@@ -24,6 +24,7 @@ import dev.nightjar.fs.FileHandle;
 import dev.nightjar.fs.FileSystem;
 import dev.nightjar.fs.ForwardingFileSystem;
 import dev.nightjar.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.fs.testing.TestFileSystems;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -32,6 +33,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -43,10 +45,12 @@ import org.junit.jupiter.api.io.TempDir;
 @AlsoWithWindowsRules
 class SnapshotDirectoryTest {
 
+    private static final Path ROOT = Path.of("/");
     private static final String FILE = "nested/data";
     private static final long OLD_INDEX = 1;
     private static final long NEW_INDEX = 2;
 
+    private final Random random = new Random(Long.getLong("nightjar.seed", 1));
     private final byte[] oldContent = {1, 2, 3};
     private final byte[] newContent = new byte[PeerMessages.MAX_CHUNK_BYTES + 17];
 
@@ -54,7 +58,7 @@ class SnapshotDirectoryTest {
     Path directory;
 
     SnapshotDirectoryTest() {
-        new Random(1).nextBytes(newContent);
+        random.nextBytes(newContent);
     }
 
     /** Serves the files of all snapshots that are on offer in this process. */
@@ -76,6 +80,73 @@ class SnapshotDirectoryTest {
 
         @Override
         public void close() {}
+    }
+
+    /**
+     * Repeats the changes of a real directory on a simulated disk, which alone receives the syncs. The real files are
+     * needed because JRaft reads them directly.
+     */
+    private static class Mirror extends ForwardingFileSystem {
+        private final Path home;
+        private final FileSystem disk;
+
+        Mirror(Path home, FileSystem disk) {
+            super(FileSystem.real());
+            this.home = home;
+            this.disk = disk;
+        }
+
+        private Path mirrored(Path path) {
+            return ROOT.resolve(home.relativize(path));
+        }
+
+        @Override
+        public FileHandle open(Path path, OpenMode mode) throws IOException {
+            FileHandle real = super.open(path, mode);
+            FileHandle simulated = disk.open(mirrored(path), mode);
+            return new ForwardingFile(path, simulated) {
+                @Override
+                public int write(ByteBuffer source, long position) throws IOException {
+                    real.writeFully(source.duplicate(), position);
+                    return simulated.write(source, position);
+                }
+
+                @Override
+                public void close() throws IOException {
+                    real.close();
+                }
+            };
+        }
+
+        @Override
+        public void createDirectories(Path path) throws IOException {
+            super.createDirectories(path);
+            disk.createDirectories(mirrored(path));
+        }
+
+        @Override
+        public void delete(Path path) throws IOException {
+            super.delete(path);
+            disk.delete(mirrored(path));
+        }
+
+        @Override
+        public void rename(Path source, Path target) throws IOException {
+            super.rename(source, target);
+            disk.rename(mirrored(source), mirrored(target));
+        }
+
+        @Override
+        public void link(Path link, Path existing) throws IOException {
+            super.link(link, existing);
+            disk.link(mirrored(link), mirrored(existing));
+        }
+
+        @Override
+        public void syncDirectory(Path path) throws IOException {
+            beforeChange(path);
+            disk.syncDirectory(mirrored(path));
+        }
     }
 
     private static SnapshotDirectory open(Path path, FileSystem files) throws IOException {
@@ -130,14 +201,25 @@ class SnapshotDirectoryTest {
         assertThat(copier.isOk()).isTrue();
     }
 
-    private Path restore(Map<Path, byte[]> image) throws IOException {
+    private List<FaultyFileSystem> crashes(FaultyFileSystem disk) {
+        return List.of(disk.crashLosingWrites(false), disk.crashLosingWrites(true), disk.crash(random));
+    }
+
+    private Path restore(FaultyFileSystem image) throws IOException {
         Path restored = Files.createTempDirectory(directory, "image");
-        for (Map.Entry<Path, byte[]> file : image.entrySet()) {
-            Path path = restored.resolve(file.getKey());
-            Files.createDirectories(path.getParent());
-            Files.write(path, file.getValue());
-        }
+        export(image, ROOT, restored);
         return restored;
+    }
+
+    private static void export(FaultyFileSystem image, Path source, Path target) throws IOException {
+        if (image.contents(source).containsKey(source)) {
+            Files.write(target, image.content(source));
+            return;
+        }
+        Files.createDirectories(target);
+        for (String name : image.list(source)) {
+            export(image, source.resolve(name), target.resolve(name));
+        }
     }
 
     private void assertIntact(Path snapshots, long minIndex) throws IOException {
@@ -153,27 +235,33 @@ class SnapshotDirectoryTest {
     @Tag("full")
     void power_loss_at_any_step_of_a_download_leaves_an_intact_snapshot_and_the_download_can_finish() throws Exception {
         Path home = directory.resolve("follower");
-        PowerLossRecorder disk = new PowerLossRecorder(home);
-        SnapshotDirectory follower = open(home, disk);
-        save(follower, disk, OLD_INDEX);
-        var _ = disk.takeImages();
+        FaultyFileSystem disk = new FaultyFileSystem();
+        // The key removes duplicates, because many steps leave the same files.
+        Map<Map<Path, ByteBuffer>, FaultyFileSystem> images = new LinkedHashMap<>();
+        FileSystem files = new Mirror(home, disk) {
+            @Override
+            protected void beforeChange(Path path) {
+                crashes(disk).forEach(image -> images.putIfAbsent(image.contents(ROOT), image));
+            }
+        };
+        SnapshotDirectory follower = open(home, files);
+        save(follower, files, OLD_INDEX);
+        images.clear();
         try (SnapshotReader offered = offer(TestFileSystems.real())) {
             download(follower, offered);
 
-            List<Map<Path, byte[]>> images = disk.takeImages();
-            assertThat(images)
+            assertThat(images.keySet())
                     .flatMap(Map::keySet)
                     .anyMatch(path -> path.toString().endsWith(".part"));
-            for (Map<Path, byte[]> image : images) {
+            for (FaultyFileSystem image : images.values()) {
                 Path restored = restore(image);
                 assertIntact(restored, OLD_INDEX);
-                download(open(restored, new PowerLossRecorder(restored)), offered);
+                download(open(restored, new Mirror(restored, image.copy())), offered);
                 assertIntact(restored, NEW_INDEX);
                 assertThat(SnapshotFiles.list(restored)).hasSize(1);
             }
         }
-        disk.recordImages();
-        for (Map<Path, byte[]> image : disk.takeImages()) {
+        for (FaultyFileSystem image : crashes(disk)) {
             assertIntact(restore(image), NEW_INDEX);
         }
     }

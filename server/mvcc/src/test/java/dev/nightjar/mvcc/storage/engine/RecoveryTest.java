@@ -14,9 +14,9 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import dev.nightjar.fs.FileHandle;
 import dev.nightjar.fs.FileSystem.OpenMode;
 import dev.nightjar.fs.testing.AlsoWithWindowsRules;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.fs.testing.TestFileSystems;
 import dev.nightjar.mvcc.storage.CorruptStoreException;
-import dev.nightjar.mvcc.storage.FaultyFileSystem;
 import dev.nightjar.mvcc.storage.FrameFormat;
 import dev.nightjar.mvcc.storage.StoreFailedException;
 import dev.nightjar.mvcc.storage.segment.Segment;
@@ -272,7 +272,7 @@ class RecoveryTest {
         Path copy = Path.of("/copy");
         for (int run = 0; run < 100; run++) {
             FaultyFileSystem disk = new FaultyFileSystem();
-            disk.createDirectories(copy);
+            disk.createDirectoriesDurably(copy);
             SegmentLog log = open(disk, 1500);
             for (int revision = 2; revision < 10; revision++) {
                 append(log, revision, "key" + revision, "value");
@@ -297,7 +297,7 @@ class RecoveryTest {
     void power_loss_during_restore_leaves_the_old_or_the_new_log() throws IOException {
         Random random = new Random(seed);
         Path copy = Path.of("/copy");
-        files.createDirectories(copy);
+        files.createDirectoriesDurably(copy);
         try (SegmentLog log = open(files, 1500)) {
             append(log, 2, "old", "1");
             log.rollSegment();
