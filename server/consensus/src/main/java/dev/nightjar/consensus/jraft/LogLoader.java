@@ -130,10 +130,14 @@ public final class LogLoader implements AutoCloseable {
         }
     }
 
-    /** Allows writes, and waits until the log is open. */
+    /** Allows writes, and waits until the log is open and durable. */
     LoadedLog finish() throws IOException {
         writesAllowed.complete(null);
-        return awaitResult();
+        LoadedLog loaded = awaitResult();
+        if (config.fsync()) {
+            loaded.log().syncRecovered();
+        }
+        return loaded;
     }
 
     private LoadedLog awaitResult() throws IOException {

@@ -136,6 +136,17 @@ public final class RaftLog implements Closeable {
         return term;
     }
 
+    /**
+     * Makes the log durable as {@link #open} found it. A killed process may have left its last group or rename in the
+     * page cache only, and a member acknowledges the entries that it already has without writing them again.
+     */
+    public void syncRecovered() throws IOException {
+        mutate(() -> {
+            segments.getLast().file.sync();
+            directory.sync();
+        });
+    }
+
     /** Returns the index of the oldest entry, or {@code lastIndex() + 1} if the log is empty. */
     public long firstIndex() {
         return firstIndex;

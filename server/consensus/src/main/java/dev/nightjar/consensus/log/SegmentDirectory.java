@@ -305,6 +305,10 @@ final class SegmentDirectory {
         files.syncDirectory(directory);
     }
 
+    void sync() throws IOException {
+        files.syncDirectory(directory);
+    }
+
     String describe(RaftSegment segment) {
         return describe(segment.header.fileName());
     }

@@ -14,8 +14,12 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.RecordingStateMachine;
 import dev.nightjar.consensus.Transport;
 import dev.nightjar.consensus.log.CountingFileSystem;
+import dev.nightjar.consensus.log.LogRecord;
+import dev.nightjar.consensus.log.RaftLog;
 import dev.nightjar.fs.FileSystem;
+import dev.nightjar.fs.testing.FaultyFileSystem;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -115,6 +119,26 @@ class LogLoaderTest {
         Files.createDirectory(directory.resolve("wal"));
         LogLoader.start(config()).close();
         assertThat(directory.resolve("wal")).isEmptyDirectory();
+    }
+
+    @Test
+    void entry_that_a_killed_member_did_not_sync_is_durable_once_it_is_loaded() throws Exception {
+        FaultyFileSystem disk = new FaultyFileSystem();
+        try (LogLoader killed = LogLoader.start(MemberDisks.mount(config(), disk, disk))) {
+            RaftLog log = killed.finish().log();
+            log.append(List.of(new LogRecord(1, 1, LogRecord.COMMAND, ByteBuffer.allocate(1))));
+            disk.failSyncs(1);
+            List<LogRecord> unsynced = List.of(new LogRecord(2, 1, LogRecord.COMMAND, ByteBuffer.allocate(1)));
+            assertThatThrownBy(() -> log.append(unsynced)).isInstanceOf(IOException.class);
+        }
+        assertThat(lastIndexOn(disk)).isEqualTo(2);
+        assertThat(lastIndexOn(disk.crashLosingWrites(false))).as("after a power loss").isEqualTo(2);
+    }
+
+    private long lastIndexOn(FileSystem disk) throws IOException {
+        try (LogLoader loader = LogLoader.start(MemberDisks.mount(config(), disk, disk))) {
+            return loader.finish().log().lastIndex();
+        }
     }
 
     /** Loads and discards the log, and returns the number of files left open. */
