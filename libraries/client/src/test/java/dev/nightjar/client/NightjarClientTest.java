@@ -22,7 +22,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import javax.net.ssl.SSLContext;
 import org.junit.jupiter.api.Test;
 
-/** Needs no server. The contract suite and the fault tests are in the verify module. */
+/** Needs no server. The contract suite and the fault tests are in {@code tests/integration}. */
 class NightjarClientTest {
     @Test
     void contradictory_or_unusable_settings_are_rejected() throws Exception {

@@ -12,6 +12,7 @@ import static dev.nightjar.mvcc.StoreTestUtil.compactAndMerge;
 import static dev.nightjar.mvcc.StoreTestUtil.delete;
 import static dev.nightjar.mvcc.StoreTestUtil.merge;
 import static dev.nightjar.mvcc.StoreTestUtil.overwrite;
+import static dev.nightjar.mvcc.StoreTestUtil.overwriteAndMovePrevious;
 import static dev.nightjar.mvcc.StoreTestUtil.put;
 import static dev.nightjar.mvcc.StoreTestUtil.putMany;
 import static dev.nightjar.mvcc.StoreTestUtil.range;
@@ -25,16 +26,9 @@ import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.fs.testing.TestFileSystems;
 import dev.nightjar.mvcc.index.IndexCompaction;
 import dev.nightjar.mvcc.index.IndexScan;
-import dev.nightjar.mvcc.range.KeyRange;
-import dev.nightjar.mvcc.range.KeyRangeSet;
 import dev.nightjar.mvcc.storage.MemoryRecordStore;
 import dev.nightjar.mvcc.storage.RecordStore;
 import dev.nightjar.mvcc.storage.engine.SegmentLog;
-import dev.nightjar.watch.catchup.ChunkedRevision;
-import dev.nightjar.watch.history.EventHistory;
-import dev.nightjar.watch.history.WatchHistory;
-import dev.nightjar.watch.model.WatchLimits;
-import dev.nightjar.watch.model.WatchOptions;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -44,8 +38,6 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 @AlsoWithWindowsRules
 class CompactionTest {
@@ -128,62 +120,6 @@ class CompactionTest {
                         .hasSizeLessThan(keys);
             }
         }
-    }
-
-    @ParameterizedTest
-    @CsvSource({"true, true", "true, false", "false, true", "false, false"})
-    void chunked_response_fails_before_it_omits_a_measured_previous_value(boolean fragment, boolean compacted)
-            throws IOException {
-        try (MvccStore store = MvccStore.open(StoreTestUtil.log(new FaultyFileSystem(), "/store"))) {
-            long revision = overwriteAndMovePrevious(store, 100);
-            ChunkedRevision response = new ChunkedRevision(
-                    new WatchHistory(store.changes(), new EventHistory(1 << 20, revision)),
-                    new WatchLimits.Revision(400, 1000, 10, 2),
-                    KeyRangeSet.of(Objects.requireNonNull(KeyRange.of(StoreTestUtil.ALL, StoreTestUtil.ALL))),
-                    new WatchOptions(false, false, false, true, fragment),
-                    revision,
-                    0,
-                    false,
-                    null);
-            while (!response.hasChunk() && response.failure() == null) {
-                response.read();
-            }
-            response.dropAddresses();
-            if (compacted) {
-                compactAndMerge(store);
-            }
-
-            while (!response.isFinished() && response.failure() == null) {
-                if (response.hasChunk()) {
-                    assertThat(response.takeChunk().prevKv(0)).isNotNull();
-                } else {
-                    response.read();
-                }
-            }
-
-            assertThat(response.isFinished()).isEqualTo(!compacted);
-            response.close();
-        }
-    }
-
-    /** Returns a revision whose previous values a merge has moved. */
-    private static long overwriteAndMovePrevious(MvccStore store, int keys) throws IOException {
-        for (int i = 0; i < keys; i++) {
-            put(store, "key" + i, "old");
-            put(store, "garbage", "x".repeat(200));
-        }
-        WriteTxn txn = store.begin();
-        for (int i = 0; i < keys; i++) {
-            txn.put(bytes("key" + i), ByteBuffer.wrap(bytes("new")), 0);
-        }
-        txn.end();
-        commit(store);
-        long revision = store.publishedRevision();
-        store.compact(revision - 1);
-        commit(store);
-        compactAll(store);
-        merge(store);
-        return revision;
     }
 
     private static List<byte[]> previousValues(RevisionChanges changes) {

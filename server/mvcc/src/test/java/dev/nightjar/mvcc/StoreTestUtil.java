@@ -32,7 +32,7 @@ import java.util.function.BooleanSupplier;
 /** Test helpers for a store. Keys and values are strings, and each write is its own batch. */
 public final class StoreTestUtil {
 
-    static final byte[] ALL = {0};
+    public static final byte[] ALL = {0};
     static final byte[] ONE = {};
     public static final BooleanSupplier NEVER = () -> false;
 
@@ -129,6 +129,26 @@ public final class StoreTestUtil {
         }
         compactAll(store);
         merge(store);
+    }
+
+    /** Returns a revision whose previous values a merge has moved. */
+    public static long overwriteAndMovePrevious(MvccStore store, int keys) throws IOException {
+        for (int i = 0; i < keys; i++) {
+            put(store, "key" + i, "old");
+            put(store, "garbage", "x".repeat(200));
+        }
+        WriteTxn txn = store.begin();
+        for (int i = 0; i < keys; i++) {
+            txn.put(bytes("key" + i), ByteBuffer.wrap(bytes("new")), 0);
+        }
+        txn.end();
+        commit(store);
+        long revision = store.publishedRevision();
+        store.compact(revision - 1);
+        commit(store);
+        compactAll(store);
+        merge(store);
+        return revision;
     }
 
     /** Performs {@code count} puts, cycling through ten keys. */

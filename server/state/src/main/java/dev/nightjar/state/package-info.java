@@ -3,9 +3,10 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * Utilities shared by the state machine and the server: the errors of the etcd API
- * ({@link dev.nightjar.state.ApiError}), bounded protobuf parsing ({@link dev.nightjar.state.ProtoParser}) and JSON
- * string escaping. Depends on no other package of this module.
+ * The deterministic state machine. Start with {@link dev.nightjar.state.apply.Applier}.
+ *
+ * <p>This package has only what its sub-packages and the server share: the errors of the etcd API
+ * ({@link dev.nightjar.state.ApiError}) and bounded protobuf parsing ({@link dev.nightjar.state.ProtoParser}).
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.state;
