@@ -11,14 +11,12 @@
 
   <artifactId>nightjar-bench</artifactId>
   <name>Nightjar bench</name>
-  <description>Benchmarks against etcd, and microbenchmarks. Not published.</description>
+  <description>Benchmarks against etcd. Not published.</description>
 
   <properties>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
     <lets-plot.version>4.1.0</lets-plot.version>
     <kotlin-logging.version>2.0.5</kotlin-logging.version>
-    <!-- JMH is licensed under the GPL with the Classpath Exception. No published module may depend on it. -->
-    <jmh.version>1.37</jmh.version>
   </properties>
 
   <dependencies>
@@ -29,10 +27,6 @@
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-cli-support</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-consensus</artifactId>
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>
@@ -114,45 +108,12 @@
       </exclusions>
     </dependency>
     <dependency>
-      <groupId>org.openjdk.jmh</groupId>
-      <artifactId>jmh-core</artifactId>
-      <version>${jmh.version}</version>
-    </dependency>
-    <dependency>
       <!-- The server that the tests start as a process. -->
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-launcher</artifactId>
       <scope>test</scope>
     </dependency>
   </dependencies>
-
-  <build>
-    <plugins>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-compiler-plugin</artifactId>
-        <configuration>
-          <annotationProcessorPaths combine.children="append">
-            <path>
-              <groupId>org.openjdk.jmh</groupId>
-              <artifactId>jmh-generator-annprocess</artifactId>
-              <version>${jmh.version}</version>
-            </path>
-          </annotationProcessorPaths>
-        </configuration>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-surefire-plugin</artifactId>
-        <configuration>
-          <systemPropertyVariables>
-            <!-- JMH's machine-wide lock would fail the tests while another build or benchmark runs. -->
-            <jmh.ignoreLock>true</jmh.ignoreLock>
-          </systemPropertyVariables>
-        </configuration>
-      </plugin>
-    </plugins>
-  </build>
 
   <profiles>
     <profile>

@@ -53,10 +53,6 @@
           <groupId>org.jctools</groupId>
           <artifactId>jctools-core</artifactId>
         </exclusion>
-        <exclusion>
-          <groupId>org.openjdk.jmh</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
       </exclusions>
     </dependency>
     <!-- Newer than the version that JRaft declares, which needs sun.misc.Unsafe. -->

@@ -101,7 +101,7 @@ exec_client() {
   set -- -cp "$classes/ctl.jar" dev.nightjar.ctl.Ctl "$@"
   case " $* " in
     # Bulk transfers need the SHA-256 and AES-GCM intrinsics, which only C2 has. The thresholds keep it to the hottest code.
-    *" snapshot "* | *" make-mirror "*)
+    *" snapshot "*)
       set -- -XX:TieredStopAtLevel=4 -XX:Tier4InvocationThreshold=100000 -XX:Tier4MinInvocationThreshold=100000 \
         -XX:Tier4CompileThreshold=200000 "$@"
       ;;

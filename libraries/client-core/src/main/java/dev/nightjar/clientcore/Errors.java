@@ -108,7 +108,7 @@ public final class Errors {
     }
 
     /** Returns whether the server has refused a request. Every other error may follow a write that was applied. */
-    public static boolean isRefusal(Status status) {
+    static boolean isRefusal(Status status) {
         return TRY_AGAIN.contains(text(status))
                 || switch (status.getCode()) {
                     case INVALID_ARGUMENT,

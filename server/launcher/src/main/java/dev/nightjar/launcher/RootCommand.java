@@ -7,6 +7,7 @@ package dev.nightjar.launcher;
 import dev.nightjar.cli.CompletionCommand;
 import dev.nightjar.cli.HelpCommand;
 import dev.nightjar.cli.HelpLayout;
+import dev.nightjar.cli.RemovedCommands;
 import dev.nightjar.cli.UsageErrors;
 import dev.nightjar.config.RemovedFlags;
 import dev.nightjar.config.Usage;
@@ -61,14 +62,12 @@ final class RootCommand extends Subcommand {
             "move-leader",
             "standby",
             "downgrade",
-            "check",
             "auth",
             "user",
             "role",
             "status",
             "watchers",
-            "usage",
-            "make-mirror");
+            "usage");
 
     private final PrintStream out;
     private final PrintStream err;
@@ -103,10 +102,11 @@ final class RootCommand extends Subcommand {
                 .setExecutionExceptionHandler((e, _, _) -> reportFailure(e));
         ServerOptions.addTo(line.getCommandSpec());
         HelpLayout.install(line);
+        UsageErrors.rejectUnknownCommands(line);
     }
 
     private static Map<String, String> hints() {
-        Map<String, String> hints = new HashMap<>();
+        Map<String, String> hints = new HashMap<>(RemovedCommands.hints("nightjar"));
         CLIENT_COMMANDS.forEach(name -> hints.put("nightjar " + name, "Did you mean 'nightjar ctl " + name + "'?"));
         hints.put("nightjar undo", "Did you mean 'nightjar ctl revert'?");
         hints.put("nightjar history", "Did you mean 'nightjar ctl log'?");

@@ -31,33 +31,22 @@ public final class ProgressBar implements AutoCloseable {
     private final LongSupplier nanoTime;
     private final long startNanos;
 
-    /** Null if progress is measured in bytes. */
-    private final @Nullable Duration duration;
-
     // All guarded by this.
     private long totalBytes;
     private long done;
     private long drawnNanos;
 
-    ProgressBar(PrintStream err, String label, @Nullable Duration duration, LongSupplier nanoTime) {
+    ProgressBar(PrintStream err, String label, LongSupplier nanoTime) {
         this.terminal = err instanceof Terminal stream ? stream : null;
         this.label = label;
-        this.duration = duration;
         this.nanoTime = nanoTime;
         this.startNanos = nanoTime.getAsLong();
     }
 
     /** Shows a bar for processing {@code totalBytes} bytes; 0 if the total is not known yet. */
     public static ProgressBar ofBytes(PrintStream err, String label, long totalBytes) {
-        ProgressBar bar = new ProgressBar(err, label, null, System::nanoTime);
+        ProgressBar bar = new ProgressBar(err, label, System::nanoTime);
         bar.setTotalBytes(totalBytes);
-        bar.draw();
-        return bar;
-    }
-
-    /** Shows a bar that counts operations and fills up during {@code duration}. */
-    public static ProgressBar ofDuration(PrintStream err, String label, Duration duration) {
-        ProgressBar bar = new ProgressBar(err, label, duration, System::nanoTime);
         bar.draw();
         return bar;
     }
@@ -66,7 +55,7 @@ public final class ProgressBar implements AutoCloseable {
         totalBytes = bytes;
     }
 
-    /** Adds bytes or operations. Redraws the bar at most ten times per second, and when it becomes full. */
+    /** Adds bytes. Redraws the bar at most ten times per second, and when it becomes full. */
     public void add(long amount) {
         if (terminal == null) {
             return;
@@ -93,7 +82,7 @@ public final class ProgressBar implements AutoCloseable {
         }
         drawnNanos = nanoTime.getAsLong();
         double seconds = (drawnNanos - startNanos) / NANOS_PER_SECOND;
-        double fraction = fraction(drawnNanos - startNanos);
+        double fraction = totalBytes <= 0 ? 0 : Math.min(1, (double) done / totalBytes);
         int filled = (int) (fraction * WIDTH);
         String line = String.format(
                 Locale.ROOT, "%s [%s%s] %3d%%", label, "=".repeat(filled), " ".repeat(WIDTH - filled), (int)
@@ -113,16 +102,7 @@ public final class ProgressBar implements AutoCloseable {
         terminal.showStatus(line);
     }
 
-    private synchronized double fraction(long elapsedNanos) {
-        long position = duration == null ? done : elapsedNanos;
-        long end = duration == null ? totalBytes : duration.toNanos();
-        return end <= 0 ? 0 : Math.min(1, (double) position / end);
-    }
-
-    private String format(double amount) {
-        if (duration != null) {
-            return Math.round(amount) + " ops";
-        }
+    private static String format(double amount) {
         int unit = Math.clamp((long) Math.log10(amount) / 3, 0, BYTE_UNITS.size() - 1);
         return String.format(Locale.ROOT, "%.1f %s", amount / Math.pow(1000, unit), BYTE_UNITS.get(unit));
     }

@@ -26,7 +26,7 @@ public final class Terminal extends PrintStream {
     private static final String ENABLE_WRAP = "\033[?7h";
 
     /** Creates a terminal that writes UTF-8 to {@code out}. */
-    public Terminal(OutputStream out) {
+    Terminal(OutputStream out) {
         super(out, true, StandardCharsets.UTF_8);
     }
 
@@ -52,12 +52,12 @@ public final class Terminal extends PrintStream {
     }
 
     /** Replaces the status line. Text beyond the width of the terminal is cut off. */
-    public void showStatus(String text) {
+    void showStatus(String text) {
         print("\r" + ERASE_TO_END_OF_LINE + DISABLE_WRAP + text + ENABLE_WRAP);
     }
 
     /** Erases the status line. */
-    public void clearStatus() {
+    void clearStatus() {
         print("\r" + ERASE_TO_END_OF_LINE);
     }
 }

@@ -7,6 +7,8 @@ package dev.nightjar.cli;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import picocli.CommandLine;
+import picocli.CommandLine.IExecutionStrategy;
 import picocli.CommandLine.MissingParameterException;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
@@ -26,6 +28,21 @@ public final class UsageErrors {
      */
     public UsageErrors(Map<String, String> hints) {
         this.hints = Map.copyOf(hints);
+    }
+
+    /**
+     * Makes an unknown top-level command the reported error, whatever follows it. By default, picocli keeps parsing, and
+     * ignores the command if it finds {@code --help}. Call this after setting the execution strategy.
+     */
+    public static void rejectUnknownCommands(CommandLine root) {
+        root.getCommandSpec().parser().stopAtUnmatched(true);
+        IExecutionStrategy strategy = root.getExecutionStrategy();
+        root.setExecutionStrategy(result -> {
+            if (!result.unmatched().isEmpty()) {
+                throw new UnmatchedArgumentException(root, result.unmatched());
+            }
+            return strategy.execute(result);
+        });
     }
 
     /** Returns the lines for standard error: the message, a hint if there is one, and how to get help. */

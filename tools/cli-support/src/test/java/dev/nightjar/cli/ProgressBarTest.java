@@ -24,7 +24,7 @@ class ProgressBarTest {
 
     @Test
     void byte_progress_is_throttled_but_its_completion_is_shown() {
-        try (ProgressBar bar = new ProgressBar(terminal, "Saving", null, () -> now.toNanos())) {
+        try (ProgressBar bar = new ProgressBar(terminal, "Saving", () -> now.toNanos())) {
             bar.setTotalBytes(400_000_000);
             now = Duration.ofSeconds(25);
             bar.add(100_000_000);
@@ -40,7 +40,7 @@ class ProgressBarTest {
 
     @Test
     void estimate_waits_for_one_percent_or_one_second() {
-        try (ProgressBar bar = new ProgressBar(terminal, "Saving", null, () -> now.toNanos())) {
+        try (ProgressBar bar = new ProgressBar(terminal, "Saving", () -> now.toNanos())) {
             bar.setTotalBytes(400_000_000);
             now = Duration.ofMillis(500);
             bar.add(50);
@@ -52,16 +52,6 @@ class ProgressBarTest {
                 .containsExactly(
                         "Saving [                        ]   0%",
                         "Saving [                        ]   0%  2.0 MB  2.0 MB/s  3:19 left");
-    }
-
-    @Test
-    void timed_progress_follows_the_clock_and_not_the_operations() {
-        try (ProgressBar bar = new ProgressBar(terminal, "Writing", Duration.ofMinutes(1), () -> now.toNanos())) {
-            now = Duration.ofSeconds(30);
-            bar.add(4500);
-        }
-        assertThat(statusLines())
-                .containsExactly("Writing [============            ]  50%  4500 ops  150 ops/s  0:30 left");
     }
 
     @Test

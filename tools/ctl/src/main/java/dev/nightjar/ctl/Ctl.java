@@ -6,6 +6,7 @@ package dev.nightjar.ctl;
 
 import dev.nightjar.NightjarException;
 import dev.nightjar.cli.Terminal;
+import dev.nightjar.cli.UsageErrors;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.connection.CtlException;
@@ -103,6 +104,7 @@ public final class Ctl {
                     }
                     return strategy.execute(result);
                 });
+        UsageErrors.rejectUnknownCommands(line);
         int code = line.execute(args);
         console.err().flush();
         if (console.out().checkError() && code == ExitCode.SUCCESS.code()) {

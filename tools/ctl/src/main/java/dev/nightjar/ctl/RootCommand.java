@@ -6,6 +6,7 @@ package dev.nightjar.ctl;
 
 import dev.nightjar.cli.CompletionCommand;
 import dev.nightjar.cli.HelpCommand;
+import dev.nightjar.cli.RemovedCommands;
 import dev.nightjar.cli.UsageErrors;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CommandGroup;
@@ -14,7 +15,6 @@ import dev.nightjar.ctl.command.auth.AuthCommand;
 import dev.nightjar.ctl.command.auth.RoleCommand;
 import dev.nightjar.ctl.command.auth.UserCommand;
 import dev.nightjar.ctl.command.cluster.AlarmCommand;
-import dev.nightjar.ctl.command.cluster.CheckCommand;
 import dev.nightjar.ctl.command.cluster.DefragCommand;
 import dev.nightjar.ctl.command.cluster.DowngradeCommand;
 import dev.nightjar.ctl.command.cluster.EndpointCommand;
@@ -35,7 +35,6 @@ import dev.nightjar.ctl.command.kv.TxnCommand;
 import dev.nightjar.ctl.command.lease.ElectCommand;
 import dev.nightjar.ctl.command.lease.LeaseCommands;
 import dev.nightjar.ctl.command.lease.LockCommand;
-import dev.nightjar.ctl.command.mirror.MakeMirrorCommand;
 import dev.nightjar.ctl.command.watch.SubscribeCommand;
 import dev.nightjar.ctl.command.watch.WatchCommand;
 import dev.nightjar.ctl.command.watch.WatchersCommand;
@@ -77,14 +76,12 @@ final class RootCommand extends CommandGroup {
             Map.entry("compaction", CompactionCommand.class),
             Map.entry("defrag", DefragCommand.class),
             Map.entry("snapshot", SnapshotCommand.class),
-            Map.entry("make-mirror", MakeMirrorCommand.class),
             Map.entry("standby", StandbyCommand.class),
             Map.entry("alarm", AlarmCommand.class),
             Map.entry("endpoint", EndpointCommand.class),
             Map.entry("member", MemberCommand.class),
             Map.entry("move-leader", MoveLeaderCommand.class),
             Map.entry("downgrade", DowngradeCommand.class),
-            Map.entry("check", CheckCommand.class),
             Map.entry("auth", AuthCommand.class),
             Map.entry("user", UserCommand.class),
             Map.entry("role", RoleCommand.class),
@@ -120,7 +117,7 @@ final class RootCommand extends CommandGroup {
 
     /** Returns hints for what {@code nightjar} provides, what {@code etcdctl} once did, and other tools' words. */
     private static Map<String, String> hints() {
-        Map<String, String> hints = new HashMap<>();
+        Map<String, String> hints = new HashMap<>(RemovedCommands.hints("nightjar ctl"));
         BiConsumer<String, String> add = (words, hint) ->
                 Stream.of(words.split(",", -1)).forEach(word -> hints.put("nightjar ctl " + word, hint));
         add.accept("snapshot status", "Use 'nightjar snapshot status', which works on a file and needs no server.");

@@ -42,6 +42,11 @@ class HelpTest {
         snapshot status f               | Use 'nightjar snapshot status'
         snapshot restore f --data-dir d | Use 'nightjar snapshot restore'
         defrag --data-dir=d             | Only a running server
+        make-mirror --prefix lock h:1   | Use a standby ('nightjar --standby-of=URL') or 'etcdctl make-mirror'.
+        make-mirror --help              | Use a standby
+        -h make-mirror                  | Use a standby
+        --hex check perf --load=s -w    | Use 'etcdctl check perf' or 'etcdctl check datascale'.
+        help check datascale            | Use 'etcdctl check perf'
         """)
     void usage_error_has_a_hint(String line, String hint) {
         assertThat(run(line)).isEqualTo(1);

@@ -5,33 +5,19 @@
 package dev.nightjar.ctl;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.sun.net.httpserver.HttpsConfigurator;
-import com.sun.net.httpserver.HttpsServer;
-import dev.nightjar.ctl.connection.CallSettings;
-import dev.nightjar.ctl.connection.ConnectionOptions;
-import dev.nightjar.ctl.connection.ConnectionOptions.Tls;
-import dev.nightjar.ctl.connection.Endpoint;
-import dev.nightjar.ctl.connection.MemberHttpClient;
 import io.grpc.netty.GrpcSslContexts;
 import io.netty.handler.ssl.ClientAuth;
 import io.netty.handler.ssl.SslContext;
 import java.io.IOException;
 import java.io.InputStream;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
-import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import javax.net.ssl.KeyManagerFactory;
-import javax.net.ssl.SSLContext;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -48,15 +34,13 @@ class TlsTest {
 
     private final Path certificate;
     private final Path key;
-    private final Path store;
     private final ScriptedServer server;
     private final CtlHarness ctl = new CtlHarness();
 
     TlsTest(@TempDir Path directory) throws Exception {
         certificate = directory.resolve("certificate.pem");
         key = directory.resolve("key.pem");
-        store = directory.resolve("store.p12");
-        generateCertificate(store);
+        generateCertificate(directory.resolve("store.p12"));
         SslContext tls = GrpcSslContexts.forServer(certificate.toFile(), key.toFile())
                 .trustManager(certificate.toFile())
                 .clientAuth(ClientAuth.OPTIONAL)
@@ -163,45 +147,6 @@ class TlsTest {
     void invalid_ca_file_is_rejected() {
         assertThat(get("https://" + authority(), "--cacert", key.toString())).isEqualTo(2);
         assertThat(ctl.err.text()).contains("cannot set up TLS");
-    }
-
-    @Test
-    void metrics_are_fetched_over_tls() throws Exception {
-        HttpsServer httpServer = HttpsServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-        httpServer.setHttpsConfigurator(new HttpsConfigurator(serverContext()));
-        httpServer.createContext("/metrics", exchange -> {
-            byte[] body = "answer 42\n".getBytes(StandardCharsets.UTF_8);
-            exchange.sendResponseHeaders(200, body.length);
-            exchange.getResponseBody().write(body);
-            exchange.close();
-        });
-        httpServer.start();
-        try {
-            String url = "https://127.0.0.1:" + httpServer.getAddress().getPort();
-            assertThatThrownBy(() -> metric(url, new Tls(null, null, null, false, false)))
-                    .hasMessageContaining("does this client trust its certificate?");
-            assertThat(metric(url, new Tls(certificate, null, null, false, false)))
-                    .isEqualTo(42);
-            assertThat(metric(url, new Tls(null, null, null, true, false))).isEqualTo(42);
-        } finally {
-            httpServer.stop(0);
-        }
-    }
-
-    private static double metric(String url, Tls tls) {
-        List<Endpoint> endpoints = Endpoint.parseAll(List.of(url));
-        Duration timeout = Duration.ofSeconds(TIMEOUT_SECONDS);
-        var options =
-                new ConnectionOptions(endpoints, timeout, timeout, timeout, timeout, tls, null, CallSettings.DEFAULT);
-        return MemberHttpClient.metric(options, endpoints.getFirst(), "answer");
-    }
-
-    private SSLContext serverContext() throws IOException, GeneralSecurityException {
-        KeyManagerFactory keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
-        keys.init(KeyStore.getInstance(store.toFile(), PASSWORD.toCharArray()), PASSWORD.toCharArray());
-        SSLContext context = SSLContext.getInstance("TLS");
-        context.init(keys.getKeyManagers(), null, null);
-        return context;
     }
 
     private int get(String endpoints, String... options) {

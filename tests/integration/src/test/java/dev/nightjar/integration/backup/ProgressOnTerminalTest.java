@@ -31,7 +31,6 @@ class ProgressOnTerminalTest {
             server.start();
             String ctl = "ctl --dial-timeout=60s --command-timeout=60s --endpoints=" + server.endpoint();
 
-            assertThat(onTerminal(ctl + " check perf --duration=200ms")).contains("Writing [");
             assertThat(onTerminal(ctl + " snapshot save backup"))
                     .containsPattern("Saving \\[=+] 100% .*B/s  0:00 left");
             assertThat(directory.resolve("stdout"))

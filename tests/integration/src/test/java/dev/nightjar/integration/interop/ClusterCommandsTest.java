@@ -231,15 +231,7 @@ class ClusterCommandsTest {
     }
 
     @Test
-    void check_perf_and_check_datascale_leave_no_keys() {
-        String perfOutput = ClusterTool.NIGHTJAR_CTL
-                .tryRun(endpoints, "check", "perf", "--duration=1s", "--auto-compact", "--auto-defrag")
-                .output();
-        assertThat(perfOutput).contains("Compacted with revision", "Throughput", "lowest request took", "Stddev");
-        assertThat(run(ClusterTool.NIGHTJAR_CTL, "check", "datascale"))
-                .contains("[10000 key-value pairs, 1024 bytes per key-value, 50 concurrent clients]")
-                .contains("PASS: Approximate system memory used : ");
-        assertThat(run(ClusterTool.ETCDCTL, "get", "", "--from-key", "--count-only", "-w", "fields"))
-                .contains("\"Count\" : 0\n");
+    void etcdctl_check_datascale_passes() {
+        assertThat(run(ClusterTool.ETCDCTL, "check", "datascale")).contains("PASS: Approximate system memory used");
     }
 }

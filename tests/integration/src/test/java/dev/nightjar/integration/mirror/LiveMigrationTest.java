@@ -11,114 +11,64 @@ import dev.nightjar.integration.driver.ApiClient;
 import dev.nightjar.integration.driver.Await;
 import dev.nightjar.integration.driver.Commands;
 import dev.nightjar.integration.driver.EtcdBinaries;
-import dev.nightjar.integration.driver.Installation;
-import dev.nightjar.integration.driver.ProcessOutput;
 import dev.nightjar.integration.driver.ServerKind;
 import dev.nightjar.integration.driver.ServerUnderTest;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.regex.Pattern;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
-/** Runs the commands of the live migration in {@code migration.md} while a client writes to etcd. */
+/** Runs the commands of the live migration in {@code migration.md}. */
 @Tag("operations")
 class LiveMigrationTest {
 
-    private static final int INITIAL_KEYS = 5_000;
+    private static final int INITIAL_KEYS = 20;
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
     private static final Pattern SHELL_BLOCK = Pattern.compile("```sh\n(.*?)```", Pattern.DOTALL);
 
     @TempDir
     private Path directory;
 
     private final Map<String, String> environment = new HashMap<>();
-    private final List<Process> mirrors = new ArrayList<>();
-    private final AtomicBoolean writing = new AtomicBoolean(true);
 
-    @AfterEach
-    void stop() {
-        writing.set(false);
-        mirrors.forEach(Process::destroyForcibly);
-    }
-
-    @Test
-    void documented_commands_migrate_under_writes_despite_kills_of_the_mirror_and_the_destination() throws Exception {
-        try (ServerUnderTest etcd = ServerKind.ETCD.newServer(directory.resolve("etcd"), List.of());
-                ServerUnderTest nightjar = ServerKind.NIGHTJAR.newServer(directory.resolve("nightjar"), List.of());
-                ApiClient source = new ApiClient(etcd.endpoint());
-                ApiClient destination = new ApiClient(nightjar.endpoint())) {
-            etcd.start();
-            nightjar.start();
-            environment.putAll(Map.of(
-                    "OLD",
-                    etcd.endpoint(),
-                    "NEW",
-                    nightjar.endpoint(),
-                    "XDG_STATE_HOME",
-                    directory.toString(),
-                    "ETCDCTL_DIAL_TIMEOUT",
-                    "60s",
-                    "ETCDCTL_COMMAND_TIMEOUT",
-                    "60s",
-                    "PATH",
-                    String.join(
-                            ":",
-                            Installation.home() + "/bin",
-                            EtcdBinaries.etcdctl().getParent() + "",
-                            System.getenv("PATH"))));
+    @ParameterizedTest
+    @CsvSource({"ETCD, NIGHTJAR", "NIGHTJAR, ETCD"})
+    void documented_commands_copy_the_keys_and_their_later_changes(ServerKind from, ServerKind to) throws Exception {
+        try (ServerUnderTest oldServer = from.newServer(directory.resolve("old"), List.of());
+                ServerUnderTest newServer = to.newServer(directory.resolve("new"), List.of());
+                ApiClient source = new ApiClient(oldServer.endpoint());
+                ApiClient destination = new ApiClient(newServer.endpoint())) {
+            oldServer.start();
+            newServer.start();
+            environment.put("OLD", oldServer.endpoint());
+            environment.put("NEW", newServer.endpoint());
+            environment.put("ETCDCTL_DIAL_TIMEOUT", "60s");
+            environment.put("ETCDCTL_COMMAND_TIMEOUT", "60s");
+            environment.put("PATH", EtcdBinaries.etcdctl().getParent() + ":" + System.getenv("PATH"));
             source.fill(INITIAL_KEYS, i -> ApiClient.putRequest("key" + i, ByteString.copyFromUtf8("initial")));
-            CompletableFuture<Void> writer = CompletableFuture.runAsync(
-                    () -> write(source), task -> Thread.ofPlatform().start(task));
-
-            var _ = startMirror();
-            Await.until("the first copied key", MirrorRun.TIMEOUT, () -> destination.revision() > 1);
-            killMirror();
-
-            ProcessOutput second = startMirror();
-            second.await("Mirroring changes", MirrorRun.TIMEOUT);
-            awaitMirrored(source, destination);
-            nightjar.kill();
-            source.put("written while the destination is down", "v");
-            writing.set(false);
-            writer.join();
-            nightjar.start();
-            Await.untilSuccess("a connection", MirrorRun.TIMEOUT, destination::revision);
-            awaitMirrored(source, destination);
-            assertThat(shell(documented("make-mirror")).errors()).contains("another make-mirror is using");
-            awaitMirrored(source, destination); // an unrecorded deletion would cause a comparison at the next start
-            killMirror();
-
-            source.put("written while no mirror runs", "v");
             assertThat(shell(documented("cmp")).exitCode()).isNotZero();
-            ProcessOutput third = startMirror();
-            third.await("Mirroring changes", MirrorRun.TIMEOUT);
-            awaitMirrored(source, destination);
 
-            assertThat(third.lines()).noneMatch(line -> line.contains("key(s) at revision"));
+            Process mirror = startMirror();
+            try {
+                Await.until("the first copied key", TIMEOUT, () -> destination.revision() > 1);
+                source.put("key1", "changed");
+                source.delete("key2");
+                awaitMirrored(source, destination);
+            } finally {
+                mirror.destroyForcibly();
+            }
+
             Commands.Result comparison = shell(documented("cmp"));
             assertThat(comparison.output()).as(comparison.errors()).isEqualTo("equal\n");
-            assertThat(directory.resolve("new.txt")).content().hasSizeGreaterThan(INITIAL_KEYS);
-        }
-    }
-
-    private void write(ApiClient source) {
-        for (int i = 0; writing.get(); i++) {
-            String key = "key" + i * 31 % INITIAL_KEYS;
-            if (i % 5 == 0) {
-                source.delete(key);
-            } else {
-                source.put(key, "value" + i);
-            }
         }
     }
 
@@ -129,25 +79,20 @@ class LiveMigrationTest {
         RangeRequest request =
                 RangeRequest.newBuilder().setKey(ByteString.copyFromUtf8(key)).build();
         Await.until(
-                key, MirrorRun.TIMEOUT, () -> destination.kv().range(request).getCount() == 1);
+                key, TIMEOUT, () -> destination.kv().range(request).getCount() == 1);
     }
 
-    private ProcessOutput startMirror() throws IOException {
+    private Process startMirror() throws IOException {
         ProcessBuilder builder =
                 new ProcessBuilder("sh", "-c", "exec " + documented("make-mirror")).redirectErrorStream(true);
         builder.environment().putAll(environment);
-        Process mirror = builder.start();
+        Process mirror = builder.redirectOutput(directory.resolve("mirror.log").toFile()).start();
         Commands.destroyOnJvmExit(mirror);
-        mirrors.add(mirror);
-        return new ProcessOutput(mirror, directory.resolve("mirror" + mirrors.size() + ".log"));
-    }
-
-    private void killMirror() throws InterruptedException {
-        mirrors.getLast().destroyForcibly().waitFor();
+        return mirror;
     }
 
     private Commands.Result shell(String script) {
-        return Commands.tryRun(directory, MirrorRun.TIMEOUT, List.of("sh", "-c", script), environment);
+        return Commands.tryRun(directory, TIMEOUT, List.of("sh", "-c", script), environment);
     }
 
     /** Returns the first shell block of the page that contains {@code text}. */

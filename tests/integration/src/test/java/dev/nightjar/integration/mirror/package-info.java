@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** {@code make-mirror} between etcd and Nightjar, and the documented live migration. */
+/** The documented live migration with {@code etcdctl make-mirror}. */
 @NullMarked
 package dev.nightjar.integration.mirror;
 

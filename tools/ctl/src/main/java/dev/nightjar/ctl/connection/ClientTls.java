@@ -23,10 +23,9 @@ final class ClientTls {
     /**
      * Returns the TLS context, or null if the endpoints use plaintext.
      *
-     * @param host the name to verify; empty for that of each connection
      * @throws CtlException if the options conflict or a certificate or key file is unusable
      */
-    static @Nullable SSLContext context(ConnectionOptions options, String host) {
+    static @Nullable SSLContext context(ConnectionOptions options) {
         if (!isTlsEnabled(options)) {
             return null;
         }
@@ -37,7 +36,7 @@ final class ClientTls {
         try {
             TrustManager trust = tls.trustAll()
                     ? InsecureTrustManagerFactory.INSTANCE.getTrustManagers()[0]
-                    : new ChainTrustManager(tls.trustedCertificates(), host, InstantSource.system());
+                    : new ChainTrustManager(tls.trustedCertificates(), "", InstantSource.system());
             return TlsSource.context(trust, tls.certificate(), tls.key());
         } catch (TlsFilesException | GeneralSecurityException e) {
             throw new CtlException(ExitCode.BAD_CONNECTION, "cannot set up TLS: " + e.getMessage(), e);

@@ -51,7 +51,7 @@ public final class Connection implements AutoCloseable {
     private final Login login;
 
     private Connection(ConnectionOptions options) {
-        SSLContext tls = ClientTls.context(options, "");
+        SSLContext tls = ClientTls.context(options);
         var endpoints = new EndpointCursor(
                 options.endpoints(),
                 InetAddress::getAllByName,

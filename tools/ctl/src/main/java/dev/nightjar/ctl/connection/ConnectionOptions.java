@@ -54,11 +54,6 @@ public record ConnectionOptions(
         return withEndpoints(List.of(endpoint));
     }
 
-    public ConnectionOptions withCommandTimeout(Duration timeout) {
-        return new ConnectionOptions(
-                endpoints, dialTimeout, timeout, keepAliveTime, keepAliveTimeout, tls, credentials, calls);
-    }
-
     public ConnectionOptions withEndpoints(List<Endpoint> newEndpoints) {
         return new ConnectionOptions(
                 newEndpoints, dialTimeout, commandTimeout, keepAliveTime, keepAliveTimeout, tls, credentials, calls);

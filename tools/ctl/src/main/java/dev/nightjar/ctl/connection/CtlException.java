@@ -12,30 +12,22 @@ public final class CtlException extends RuntimeException {
     @Serial
     private static final long serialVersionUID = 1L;
 
-    private final ExitCode exitCode;
     private final int code;
 
     public CtlException(ExitCode exitCode, String message) {
         super(message);
-        this.exitCode = exitCode;
         this.code = exitCode.code();
     }
 
     /** Creates an exception that propagates the exit code of a subprocess. */
     public CtlException(int code, String message) {
         super(message);
-        this.exitCode = ExitCode.ERROR;
         this.code = code;
     }
 
     public CtlException(ExitCode exitCode, String message, Throwable cause) {
         super(message, cause);
-        this.exitCode = exitCode;
         this.code = exitCode.code();
-    }
-
-    public ExitCode exitCode() {
-        return exitCode;
     }
 
     /** Returns the process exit status. */

@@ -57,11 +57,6 @@ public record Endpoint(String text, String host, int port, Security security) {
         return endpoints;
     }
 
-    /** Returns {@code host:port}, with an IPv6 address in brackets. */
-    public String authority() {
-        return address(false).authority();
-    }
-
     dev.nightjar.clientcore.remote.Endpoint address(boolean tls) {
         return new dev.nightjar.clientcore.remote.Endpoint(tls, host, port);
     }

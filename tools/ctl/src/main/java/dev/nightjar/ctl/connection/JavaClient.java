@@ -42,7 +42,7 @@ public final class JavaClient implements AutoCloseable {
      * @throws CtlException if the options are invalid
      */
     public JavaClient(ConnectionOptions options, Consumer<Boolean> stateListener) {
-        SSLContext tls = ClientTls.context(options, "");
+        SSLContext tls = ClientTls.context(options);
         var endpoints = options.endpoints().stream()
                 .map(endpoint -> endpoint.address(tls != null))
                 .toList();

@@ -33,12 +33,8 @@ public record KeyRange(ByteString key, ByteString end) {
 
     /** Returns all keys with the prefix, which may be empty. */
     public static KeyRange prefix(String prefix) {
-        return prefix(RawText.bytes(prefix));
-    }
-
-    /** Returns all keys with the prefix, which may be empty. */
-    public static KeyRange prefix(ByteString prefix) {
-        return prefix.isEmpty() ? from("") : new KeyRange(prefix, prefixEnd(prefix));
+        ByteString key = RawText.bytes(prefix);
+        return key.isEmpty() ? from("") : new KeyRange(key, prefixEnd(key));
     }
 
     private static ByteString orZero(String key) {

@@ -27,7 +27,7 @@ class EndpointTest {
         Endpoint endpoint = Endpoint.parse(text);
 
         assertThat(endpoint).isEqualTo(new Endpoint(text, host, port, security));
-        assertThat(endpoint.authority()).isEqualTo(authority);
+        assertThat(endpoint.address(false).authority()).isEqualTo(authority);
     }
 
     @ParameterizedTest
@@ -46,6 +46,6 @@ class EndpointTest {
         assertThatExceptionOfType(CtlException.class)
                 .isThrownBy(() -> Endpoint.parse(text))
                 .withMessageContaining(text)
-                .matches(e -> e.exitCode() == ExitCode.BAD_ARGUMENTS);
+                .matches(e -> e.code() == ExitCode.BAD_ARGUMENTS.code());
     }
 }

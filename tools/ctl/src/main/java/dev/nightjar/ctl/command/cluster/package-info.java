@@ -3,7 +3,7 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * The membership, maintenance and load test commands. Start with
+ * The membership and maintenance commands. Start with
  * {@link dev.nightjar.ctl.command.cluster.EndpointCommand}.
  */
 @org.jspecify.annotations.NullMarked
