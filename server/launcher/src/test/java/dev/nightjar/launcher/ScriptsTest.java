@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tests {@code ./nightjar} and {@code build-support/find-jdk}. */
+/** Tests {@code ./nightjar}, {@code build-support/find-jdk} and the scripts of the training run. */
 class ScriptsTest {
     private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
 
@@ -277,6 +277,92 @@ class ScriptsTest {
 
         assertThat(run(List.of(script, "build"))).containsSubsequence("server.jar", "ctl.jar", "AOT caches");
         assertThat(run(List.of(script, "build"))).isEmpty();
+    }
+
+    @Test
+    void failed_training_is_reported_and_repeated_at_the_next_start() throws Exception {
+        String script = scriptAfterFailedTrainings(1);
+
+        String notice = errorsOfServerStart(script);
+
+        assertThat(notice).contains("AOT caches failed", "trying again");
+        awaitFile("trained");
+        assertThat(Path.of(notice.replaceAll("(?s).*\\(log: (.*)\\).*", "$1"))).hasContent("too slow");
+    }
+
+    @Test
+    void training_that_keeps_failing_is_repeated_only_after_a_day() throws Exception {
+        String script = scriptAfterFailedTrainings(3);
+        assertThat(errorsOfServerStart(script)).contains("AOT caches failed", "build' to try again");
+
+        var _ = run(List.of("sh", "-c", "touch -t 202001010000 \"${0%/*}\"/.build/current/*.failed", script));
+
+        assertThat(errorsOfServerStart(script)).contains("trying again");
+        awaitFile("trained");
+    }
+
+    /** The server logs one listener each time that the script pauses. */
+    @ParameterizedTest
+    @ValueSource(strings = {"securely:2 insecurely:1", "insecurely:1 securely:2"})
+    void training_waits_for_both_ports(String listeners) throws Exception {
+        environment.put("PATH", "/usr/bin:/bin");
+        String script = """
+                . build-support/train
+                work=$0 listeners=($1)
+                exec_server() { :; }
+                kill() { :; }
+                sleep() {
+                  local next=${listeners[$(grep -c traffic "$work/log" || true)]}
+                  echo '{"msg":"ready to serve client requests"}'
+                  echo '{"msg":"serving client traffic '${next%:*}'","address":"127.0.0.1:'${next#*:}'"}'
+                } >>"$work/log"
+                start_server --listen-client-urls=http://127.0.0.1:0,https://localhost:0
+                echo "$port $tls_port"
+                """;
+
+        assertThat(run(List.of("bash", "-ec", script, directory.toString(), listeners)))
+                .isEqualTo("1 2\n");
+    }
+
+    @Test
+    void archive_build_ends_at_the_first_failed_step_of_the_training() throws Exception {
+        var _ = scriptWithMaven("");
+        String script = """
+                cp packaging/build "$0/home/packaging"
+                cd "$0/home"
+                mkdir -p packaging/tree/{bin,legal/META-INF/license} common/proto/src/main/proto/nightjar
+                touch LICENSE CHANGELOG.md packaging/tree/legal/META-INF/{NOTICE,license/other}
+                for module in server/launcher tools/ctl; do
+                  mkdir -p $module/target/dist
+                  touch $module/target/dist/{nightjar-${module#*/}.jar,libraries.txt}
+                done
+                for tool in "$JAVA_HOME"/bin/{jar,jdeps,jlink}; do echo 'echo java.base' >"$tool"; chmod +x "$tool"; done
+                echo 'train() { echo first; false; echo second; }' >build-support/train
+                packaging/build --skip-check || echo "status $?"
+                """;
+
+        assertThat(run(List.of("bash", "-ec", script, directory.toString()))).endsWith("first\nstatus 1\n");
+    }
+
+    /** Returns the script of a built checkout whose next training run creates the file {@code trained}. */
+    private String scriptAfterFailedTrainings(int failures) throws Exception {
+        String script = scriptWithMaven(BLOCKING_MAVEN);
+        unblock("server/launcher");
+        unblock("tools/ctl");
+        Path train = directory.resolve("home/build-support/train");
+        Files.writeString(train, "train() { echo too slow; false; }");
+        for (int i = 0; i < failures; i++) {
+            var _ = run(List.of("sh", "-c", "! \"$0\" build", script));
+        }
+        Files.writeString(train, "train() { touch \"$home/trained\"; }");
+        return script;
+    }
+
+    private String errorsOfServerStart(String script) throws IOException {
+        Path errors = directory.resolve("errors");
+        var _ = start(List.of("sh", "-c", "exec \"$0\" 2>\"$1\"", script, errors.toString()));
+        Files.delete(awaitFile("served"));
+        return Files.readString(errors);
     }
 
     @ParameterizedTest

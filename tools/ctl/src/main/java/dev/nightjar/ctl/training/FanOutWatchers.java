@@ -18,7 +18,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Identical watchers, spread over several channels, with a shared event count. Thread-safe. */
 final class FanOutWatchers {
-    private static final long CREATE_SECONDS = 10;
+    /** Only guards against a hang: the training may run at a low priority on a busy machine. */
+    private static final long TIMEOUT_SECONDS = 300;
+
 
     private final CountDownLatch created;
     private long events;
@@ -35,14 +37,14 @@ final class FanOutWatchers {
         for (int i = 0; i < watchers; i++) {
             streams.get(i % streams.size()).onNext(request);
         }
-        if (!created.await(CREATE_SECONDS, TimeUnit.SECONDS)) {
+        if (!created.await(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
             throw new TimeoutException(created.getCount() + " watchers were not created");
         }
     }
 
     /** Blocks until the watchers have received the given total number of events. */
-    synchronized void awaitEvents(long expected, long seconds) throws TimeoutException, InterruptedException {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(seconds);
+    synchronized void awaitEvents(long expected) throws TimeoutException, InterruptedException {
+        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
         while (events < expected) {
             long remaining = TimeUnit.NANOSECONDS.toMillis(end - System.nanoTime());
             if (remaining <= 0 || failure != null) {

@@ -109,10 +109,10 @@ public final class TrainingWorkload implements AutoCloseable {
             var everyKey = WatchCreateRequest.newBuilder().setKey(FIRST_KEY).setRangeEnd(END_OF_KEYS);
             var _ = new FanOutWatchers(cluster.channels, everyKey.setPrevKv(true), CHANNELS);
             for (Step step : List.<Step>of(TrainingWorkload::put, TrainingWorkload::get, TrainingWorkload::useLease)) {
-                cluster.runPhase(1, SEQUENTIAL_OPERATIONS, toleratingElections(step));
-                cluster.runConcurrently(toleratingElections(step));
+                cluster.runPhase(1, SEQUENTIAL_OPERATIONS, step);
+                cluster.runConcurrently(step);
             }
-            cluster.runPhase(1, LARGE_OPERATIONS, toleratingElections(TrainingWorkload::useLargeValue));
+            cluster.runPhase(1, LARGE_OPERATIONS, TrainingWorkload::useLargeValue);
         }
     }
 
@@ -126,16 +126,14 @@ public final class TrainingWorkload implements AutoCloseable {
     }
 
     /** On an overloaded build machine, the cluster may lose its leader and requests may time out. */
-    private static Step toleratingElections(Step step) {
-        return (server, number) -> {
-            try {
-                step.run(server, number);
-            } catch (StatusRuntimeException e) {
-                if (e.getStatus().getCode() != Status.Code.UNAVAILABLE) {
-                    throw e;
-                }
+    private static void runToleratingTimeouts(Step step, Channel server, int number) {
+        try {
+            step.run(server, number);
+        } catch (StatusRuntimeException e) {
+            if (e.getStatus().getCode() != Status.Code.UNAVAILABLE) {
+                throw e;
             }
-        };
+        }
     }
 
     private void runConcurrently(Step step) throws InterruptedException, ExecutionException {
@@ -149,7 +147,7 @@ public final class TrainingWorkload implements AutoCloseable {
             for (int i = next.getAndIncrement();
                     i < operations && System.nanoTime() < end;
                     i = next.getAndIncrement()) {
-                step.run(channels.get(i % CHANNELS), i);
+                runToleratingTimeouts(step, channels.get(i % CHANNELS), i);
             }
             return true;
         };
@@ -255,6 +253,6 @@ public final class TrainingWorkload implements AutoCloseable {
             puts++;
         }
         server.deleteRange(DeleteRangeRequest.newBuilder().setKey(WATCHED).build());
-        watchers.awaitEvents((puts + 1) * (long) WATCHERS, PHASE_SECONDS);
+        watchers.awaitEvents((puts + 1) * (long) WATCHERS);
     }
 }
