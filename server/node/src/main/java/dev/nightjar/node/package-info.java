@@ -7,7 +7,7 @@
  * files and threads of both. This corresponds to etcd's {@code etcdserver} package.
  *
  * <p>Start at {@link dev.nightjar.node.Node}; {@link dev.nightjar.node.NodeStateMachine} is the apply
- * loop. The sub-packages do not depend on this one.
+ * loop. Of the sub-packages, only {@code integrity} and {@code standby} depend on this one.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.node;
