@@ -30,7 +30,7 @@
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-core</artifactId>
+      <artifactId>nightjar-mvcc</artifactId>
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>

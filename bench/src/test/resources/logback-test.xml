@@ -4,10 +4,6 @@
       <pattern>%d{HH:mm:ss.SSS} %-5level %logger{0} %msg%n</pattern>
     </encoder>
   </appender>
-  <!-- Recovery warns of every cut; tests make thousands. -->
-  <logger name="dev.nightjar.mvcc.storage" level="ERROR"/>
-  <!-- Tests log their measurements. -->
-  <logger name="dev.nightjar.watch" level="INFO"/>
   <root level="WARN">
     <appender-ref ref="console"/>
   </root>

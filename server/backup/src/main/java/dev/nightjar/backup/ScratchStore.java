@@ -7,6 +7,7 @@ package dev.nightjar.backup;
 import dev.nightjar.fs.FileSystem;
 import dev.nightjar.fs.OwnerOnlyFiles;
 import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.mvcc.storage.engine.SegmentLog;
 import dev.nightjar.state.apply.Registries;
 import dev.nightjar.state.auth.LoginListener;
@@ -65,7 +66,7 @@ public final class ScratchStore implements AutoCloseable {
         }
     }
 
-    public MvccStore store() {
+    public StoreReader store() {
         return store;
     }
 

@@ -190,7 +190,8 @@ public final class NightjarServer implements AutoCloseable {
 
     /** Returns the fault injection hooks for tests. */
     public FaultHooks faultHooks() {
-        return new FaultHooks(node.state.store, node.state.registries, node.replication.writes, node.state.watchShards, loops.all());
+        return new FaultHooks(
+                node.state.store, node.state.registries, node.replication.writes, node.state.watchShards, loops.all());
     }
 
     /** Returns a future that completes with the cause when the server cannot continue. It must still be closed. */

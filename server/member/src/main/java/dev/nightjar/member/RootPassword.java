@@ -87,7 +87,9 @@ final class RootPassword {
      *
      * @param stopped completes with the cause if the member fails
      */
-    void enableAuth(Supplier<AuthView> auth, WritePath writes, NodeThreads threads, CompletableFuture<Throwable> stopped) throws StartupException {
+    void enableAuth(
+            Supplier<AuthView> auth, WritePath writes, NodeThreads threads, CompletableFuture<Throwable> stopped)
+            throws StartupException {
         if (password == null) {
             return;
         }
@@ -105,13 +107,20 @@ final class RootPassword {
         });
     }
 
-    private static void proposeUntilEnabled(Supplier<AuthView> auth, WritePath writes, NodeThreads threads, CompletableFuture<Throwable> stopped, String hash) throws StartupException {
+    private static void proposeUntilEnabled(
+            Supplier<AuthView> auth,
+            WritePath writes,
+            NodeThreads threads,
+            CompletableFuture<Throwable> stopped,
+            String hash)
+            throws StartupException {
         boolean passwordSet = false;
         long delayMillis = 0;
         AuthView view = auth.get();
         while (!view.enabled()) {
             Step step = nextStep(view, hash, passwordSet);
-            ApiError error = propose(writes, threads, stopped, step, delayMillis).errorOrNull();
+            ApiError error =
+                    propose(writes, threads, stopped, step, delayMillis).errorOrNull();
             long previousRevision = view.revision();
             view = auth.get();
             delayMillis = 0;
@@ -150,13 +159,13 @@ final class RootPassword {
         return new Step(AuthChange.ENABLE, AuthEnableRequest.newBuilder());
     }
 
-    private static Result propose(WritePath writes, NodeThreads threads, CompletableFuture<Throwable> stopped, Step step, long delayMillis) throws StartupException {
+    private static Result propose(
+            WritePath writes, NodeThreads threads, CompletableFuture<Throwable> stopped, Step step, long delayMillis)
+            throws StartupException {
         byte[] body = step.change.encode(step.request.build().toByteArray());
         CompletableFuture<Result> result = new CompletableFuture<>();
         var _ = threads.ticker.schedule(
-                () -> writes.submit(CommandType.AUTH, body, result::complete),
-                delayMillis,
-                TimeUnit.MILLISECONDS);
+                () -> writes.submit(CommandType.AUTH, body, result::complete), delayMillis, TimeUnit.MILLISECONDS);
         try {
             if (CompletableFuture.anyOf(stopped, result).get() instanceof Throwable reason) {
                 throw new StartupException("stopped while enabling authentication: " + reason.getMessage(), reason);

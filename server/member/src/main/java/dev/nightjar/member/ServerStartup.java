@@ -177,14 +177,16 @@ final class ServerStartup {
         bindMetrics(node);
         InFlightCalls calls = new InFlightCalls(new GrpcMetrics(
                 metrics, ClientServices.methods(), config.monitoring().extensiveMetrics()));
-        NodeHealth health = new NodeHealth(node.raft, node.replication.reads, node.state.registries, node.replication.commits);
+        NodeHealth health =
+                new NodeHealth(node.raft, node.replication.reads, node.state.registries, node.replication.commits);
         MonitoringHandler monitoring = new MonitoringHandler(health, metrics, node.threads.scrapes);
         WireServer metricsListener = ClientListener.openMetrics(
                 config, loops, node.pool, AccessController.sameOriginOnly(config, new CleanPathHandler(monitoring)));
         rollback.push(metricsListener::stopListening);
         awaitCluster(node, enterCluster(node, loops));
         addresses.enableConnections(node.replication.identityCheck);
-        rootPassword.enableAuth(node.state.registries.auth()::view, node.replication.writes, node.threads, node.stopped());
+        rootPassword.enableAuth(
+                node.state.registries.auth()::view, node.replication.writes, node.threads, node.stopped());
         startStandby(node, standby);
 
         // Serve clients.
@@ -192,11 +194,13 @@ final class ServerStartup {
         ClientServices services = new ClientServices(
                 config,
                 node,
-                tokens, environment.rootToken(),
+                tokens,
+                environment.rootToken(),
                 metrics,
                 calls,
                 loops.all().getFirst(),
-                (method, handler) -> decorate(method, handler, tracing), auditLog,
+                (method, handler) -> decorate(method, handler, tracing),
+                auditLog,
                 standbyRouter);
         HttpHandler http = clientHandler(node, monitoring, services.gateway());
         health.onClientPortsOpening();
@@ -211,8 +215,12 @@ final class ServerStartup {
                 connections,
                 peers,
                 clients,
-                metricsListener, health,
-                tracing, auditLog, backup, standby);
+                metricsListener,
+                health,
+                tracing,
+                auditLog,
+                backup,
+                standby);
         rollback.clear();
         rollback.push(server::abort);
 
@@ -341,7 +349,8 @@ final class ServerStartup {
             return null;
         }
         int partBytes = config.budget().backupPartBytes();
-        var source = new Uploader.Source(node.state.store, node.state.registries, node.replication.clock::millis, partBytes);
+        var source =
+                new Uploader.Source(node.state.store, node.state.registries, node.replication.clock::millis, partBytes);
         Uploader uploader = new Uploader(Objects.requireNonNull(config.backup()), archive, source);
         if (restoredUpload != null) {
             uploader.continueAfter(restoredUpload);
@@ -434,7 +443,8 @@ final class ServerStartup {
         }
         NodeThreads.repeat(node.threads.maintenance, TOKEN_MAINTENANCE_INTERVAL.toMillis(), tokens::maintain);
 
-        Scrubber scrubber = new Scrubber(node.state.store, node.state.compaction, node.threads.maintenance, InstantSource.system());
+        Scrubber scrubber =
+                new Scrubber(node.state.store, node.state.compaction, node.threads.maintenance, InstantSource.system());
         metrics.scrubbedBytes.bind(scrubber::scrubbedBytes);
         metrics.scrubFailures.bind(scrubber::failedPasses);
         metrics.lastScrub.bind(scrubber::lastPassSeconds);
@@ -504,10 +514,29 @@ final class ServerStartup {
         MemberId self = node.raft.identity().memberId();
         Consumer<Throwable> stop = node.stopped()::complete;
         // Both register their request handlers on construction, which must precede the first peer request.
-        var versions = new VersionMonitor(node.raft, node.state.registries, node.replication.queries, node.replication.writes, stop, Version.ETCD);
-        var hashes = new HashExchange(self, node.state.store, node.state.registries.members(), node.replication.queries, node.threads.hashes, node.maintenance::isClosing, node.maintenance.observer);
+        var versions = new VersionMonitor(
+                node.raft,
+                node.state.registries,
+                node.replication.queries,
+                node.replication.writes,
+                stop,
+                Version.ETCD);
+        var hashes = new HashExchange(
+                self,
+                node.state.store,
+                node.state.registries.members(),
+                node.replication.queries,
+                node.threads.hashes,
+                node.maintenance::isClosing,
+                node.maintenance.observer);
         CorruptionChecker corruption = new CorruptionChecker(
-                hashes, node.state.store, node.raft, node.state.registries, node.replication.writes, node.threads.maintenance, stop);
+                hashes,
+                node.state.store,
+                node.raft,
+                node.state.registries,
+                node.replication.writes,
+                node.threads.maintenance,
+                stop);
         String clusterId = Long.toHexString(node.raft.identity().clusterId());
         HttpHandler members = new PeerHandler(
                 node.state.registries.members()::all,
@@ -522,8 +551,8 @@ final class ServerStartup {
                 node.membership.cluster,
                 new JoinClient(config, loops),
                 node.threads.tasks);
-        HttpHandler http =
-                new HashKvHandler(clusterId, node.state.store::publishedRevision, corruption::hash, joins.before(members));
+        HttpHandler http = new HashKvHandler(
+                clusterId, node.state.store::publishedRevision, corruption::hash, joins.before(members));
         PeerListener listener = PeerListener.open(
                 config, loops, AccessController.sameOriginOnly(config, new CleanPathHandler(http)), connections, pool);
         rollback.push(listener::close);
@@ -554,7 +583,11 @@ final class ServerStartup {
             return node.membership.publish(clientUrls);
         }
         var promotion = new AutoPromotion(
-                config.cluster(), node.raft, node.state.registries.members(), node.membership.cluster, node.threads.tasks);
+                config.cluster(),
+                node.raft,
+                node.state.registries.members(),
+                node.membership.cluster,
+                node.threads.tasks);
         promotion.stopWhenExcluded(new JoinClient(config, loops), node.stopped()::complete);
         return node.membership.awaitLeader().thenCompose(_ -> promotion.run(() -> node.membership.publish(clientUrls)));
     }

@@ -22,7 +22,8 @@ public interface CompactionStatus {
     long heapBytes();
 
     /** Returns the hash of a recent compaction, or null if there is none. */
-    @Nullable KvHash hash(long revision);
+    @Nullable
+    KvHash hash(long revision);
 
     /** Returns the hashes of recent compactions, newest first. */
     List<KvHash> hashes();

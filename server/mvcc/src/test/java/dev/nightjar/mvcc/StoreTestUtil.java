@@ -32,7 +32,7 @@ import java.util.function.BooleanSupplier;
 /** Test helpers for a store. Keys and values are strings, and each write is its own batch. */
 public final class StoreTestUtil {
 
-    public static final byte[] ALL = {0};
+    static final byte[] ALL = {0};
     static final byte[] ONE = {};
     public static final BooleanSupplier NEVER = () -> false;
 

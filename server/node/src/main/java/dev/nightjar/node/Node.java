@@ -77,7 +77,8 @@ public final class Node implements AutoCloseable {
                     disk,
                     logFiles -> consensusConfig(settings, directory, logFiles, observers),
                     threads.maintenance,
-                    settings.quotaBytes(), settings.budget());
+                    settings.quotaBytes(),
+                    settings.budget());
             node = new Node(settings, files, threads, network, observers);
             node.startBackgroundTasks();
             eventLoops.forEach(node.state.watchShards::open);
@@ -108,7 +109,8 @@ public final class Node implements AutoCloseable {
                 new ConsensusConfig.Environment(System::nanoTime, observers.log(), disk));
     }
 
-    private Node(NodeSettings settings, NodeFiles files, NodeThreads threads, PeerNetwork network, NodeObservers observers)
+    private Node(
+            NodeSettings settings, NodeFiles files, NodeThreads threads, PeerNetwork network, NodeObservers observers)
             throws UnusableFilesException {
         this.settings = settings;
         this.pool = settings.pool();

@@ -101,7 +101,8 @@ public final class NodeMaintenance {
                         ticker,
                         System::nanoTime,
                         store::publishedRevision,
-                        () -> state.events.isLeader() && !state.registries.standby().isReadOnly(),
+                        () -> state.events.isLeader()
+                                && !state.registries.standby().isReadOnly(),
                         replication.writes::submitAutomatically,
                         new AutoCompaction.StoredTimes(
                                 replication.clock::millis,

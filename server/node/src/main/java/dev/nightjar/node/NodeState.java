@@ -94,7 +94,8 @@ public final class NodeState {
                 new Applier(writer, watches, registries, responseBudget, observers.apply(), files.newStagingArea());
         counts = applier.counts();
         pending = new PendingProposals(self, ThreadLocalRandom.current().nextLong(), responseBudget);
-        stateMachine = new NodeStateMachine(writer, applier, pending, events, threads.maintenance, observers.maintenance());
+        stateMachine =
+                new NodeStateMachine(writer, applier, pending, events, threads.maintenance, observers.maintenance());
     }
 
     /** Returns whether no key, user or role has ever been written, and there is no lease. */

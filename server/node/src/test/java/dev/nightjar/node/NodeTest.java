@@ -259,7 +259,8 @@ final class NodeTest {
         try (Node node = start(1)) {
             CompletableFuture<@Nullable ApiError> error = new CompletableFuture<>();
             assertThat(node.replication.writes.requestSpace(0)).isNull();
-            assertThat(Objects.requireNonNull(node.replication.writes.requestSpace(1)).tryComplete(Runnable::run, error::complete))
+            assertThat(Objects.requireNonNull(node.replication.writes.requestSpace(1))
+                            .tryComplete(Runnable::run, error::complete))
                     .isTrue();
             assertThat(error.get()).isEqualTo(ApiError.NO_SPACE);
             assertThat(node.state.registries.alarms().all().iterator().next().getMemberID())

@@ -61,8 +61,10 @@ final class RestrictedFileSystemTest {
         ThreeNodeCluster.await(() -> {
             CompletableFuture<Result> result = new CompletableFuture<>();
             EventLoop loop = cluster.loop(member);
-            loop.execute(
-                    () -> cluster.node(member).replication.writes.submit(PendingWrite.of(type, request, loop, result::complete)));
+            loop.execute(() -> cluster.node(member)
+                    .replication
+                    .writes
+                    .submit(PendingWrite.of(type, request, loop, result::complete)));
             return !(result.join() instanceof Result.Failed);
         });
     }
@@ -120,7 +122,7 @@ final class RestrictedFileSystemTest {
             for (int i = 0; i < 4; i++) {
                 put(cluster, leader, "key");
                 CompactionRequest compaction = CompactionRequest.newBuilder()
-                        .setRevision(cluster.node(leader).state.store.currentRevision())
+                        .setRevision(cluster.node(leader).state.store.publishedRevision())
                         .build();
                 submit(cluster, leader, CommandType.COMPACTION, compaction.toByteArray());
                 for (MemberId member : others) {

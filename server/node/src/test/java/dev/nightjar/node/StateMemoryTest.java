@@ -115,7 +115,8 @@ class StateMemoryTest {
     private void setUsedPercent(int percent) {
         ResourcePool pool = cluster.node(small).pool;
         double share = (double) pool.stateLimit(Resource.OFF_HEAP) / pool.limit(Resource.OFF_HEAP);
-        pool.setLimit(Resource.OFF_HEAP, (long) (cluster.node(leader).state.store.indexBytes() * 100.0 / percent / share));
+        pool.setLimit(
+                Resource.OFF_HEAP, (long) (cluster.node(leader).state.store.indexBytes() * 100.0 / percent / share));
         ThreeNodeCluster.await(() -> limits().stream()
                 .allMatch(limit -> limit.usage(Resource.OFF_HEAP).limitBytes() == pool.stateLimit(Resource.OFF_HEAP)));
         Node node = cluster.node(small);

@@ -50,7 +50,8 @@ class SubmitAsLeaderTest {
             long oldTerm = deposed.raft.status().term();
             assertThat(submit(successor, CommandType.LEASE_GRANT, new LeaseCommand(LEASE, 600, Lessor.NO_TIME)))
                     .isInstanceOf(Result.Leased.class);
-            Lease lease = Objects.requireNonNull(successor.state.registries.lessor().find(LEASE));
+            Lease lease =
+                    Objects.requireNonNull(successor.state.registries.lessor().find(LEASE));
             assertThat(lease.recordedMillis()).as("stamped by the leader").isNotNegative();
             LeaseCommand expiry = new LeaseCommand(LEASE, 0, lease.recordedMillis());
 

@@ -7,7 +7,6 @@ package dev.nightjar.node;
 import dev.nightjar.base.Throttle;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.member.http.PeerHandler;
 import dev.nightjar.node.maintenance.CompactionSettings;
 import dev.nightjar.node.maintenance.MaintenanceObserver;
 import dev.nightjar.node.peer.PeerChannel;

@@ -178,7 +178,8 @@ final class ThreeNodeClusterTest {
             }
             finished = true;
             ThreeNodeCluster.await(() -> ThreeNodeCluster.ALL.stream()
-                    .allMatch(member -> cluster.node(member).replication.proposer.pendingWrites() == 0));
+                    .allMatch(
+                            member -> cluster.node(member).replication.proposer.pendingWrites() == 0));
             assertAgreement(cluster);
             assertThat(failed).isEmpty();
             assertThat(missing).isEmpty();
@@ -202,7 +203,8 @@ final class ThreeNodeClusterTest {
             }
             finished = true;
             ThreeNodeCluster.await(() -> ThreeNodeCluster.ALL.stream()
-                    .allMatch(member -> cluster.node(member).replication.proposer.pendingWrites() == 0));
+                    .allMatch(
+                            member -> cluster.node(member).replication.proposer.pendingWrites() == 0));
             assertAgreement(cluster);
             assertThat(failed).allMatch(failure -> failure.endsWith(": " + ApiError.STOPPED));
             assertThat(missing).isEmpty();
@@ -213,7 +215,8 @@ final class ThreeNodeClusterTest {
     void health_check_passes_only_while_the_client_ports_are_open() throws Exception {
         try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
             Node node = cluster.node(cluster.awaitLeader(null));
-            NodeHealth health = new NodeHealth(node.raft, node.replication.reads, node.state.registries, node.replication.commits);
+            NodeHealth health =
+                    new NodeHealth(node.raft, node.replication.reads, node.state.registries, node.replication.commits);
             assertThat(health.linearizableRead().join()).isEqualTo("the member does not serve clients yet");
             assertThat(health.serializableRead().join()).as("liveness").isNull();
 
@@ -232,7 +235,8 @@ final class ThreeNodeClusterTest {
         try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
             List<NodeHealth> members = ThreeNodeCluster.ALL.stream()
                     .map(cluster::node)
-                    .map(node -> new NodeHealth(node.raft, node.replication.reads, node.state.registries, node.replication.commits))
+                    .map(node -> new NodeHealth(
+                            node.raft, node.replication.reads, node.state.registries, node.replication.commits))
                     .toList();
             for (NodeHealth member : members) {
                 member.onClientPortsOpening();

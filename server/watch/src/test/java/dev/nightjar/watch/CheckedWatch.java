@@ -202,8 +202,8 @@ final class CheckedWatch {
     private static String text(@Nullable Change change) {
         return change == null
                 ? "nothing"
-                : (change.isDelete() ? "DELETE " : "PUT ") + KeyText.text(ByteString.copyFrom(change.key()))
-                        + " at " + change.revision();
+                : (change.isDelete() ? "DELETE " : "PUT ") + KeyText.text(ByteString.copyFrom(change.key())) + " at "
+                        + change.revision();
     }
 
     @Override

@@ -26,7 +26,7 @@ sealed interface Inode {
 
     final class Directory implements Inode {
         /** Sets an entry, or removes it if {@code inode} is null. */
-        private record Change(String name, @Nullable Inode inode) {
+        private record EntryChange(String name, @Nullable Inode inode) {
             void applyTo(Map<String, Inode> entries) {
                 entries.compute(name, (_, _) -> inode);
             }
@@ -34,7 +34,7 @@ sealed interface Inode {
 
         private final Map<String, Inode> cached = new TreeMap<>();
         private final Map<String, Inode> durable = new TreeMap<>();
-        private final List<Change> unsynced = new ArrayList<>();
+        private final List<EntryChange> unsynced = new ArrayList<>();
 
         @Nullable
         Inode get(String name) {
@@ -46,7 +46,7 @@ sealed interface Inode {
         }
 
         void set(String name, @Nullable Inode inode) {
-            unsynced.add(new Change(name, inode));
+            unsynced.add(new EntryChange(name, inode));
             unsynced.getLast().applyTo(cached);
         }
 
@@ -65,7 +65,7 @@ sealed interface Inode {
         Directory copy(BooleanSupplier keepChange, UnaryOperator<File> copier) {
             Directory copy = new Directory();
             copy.cached.putAll(durable);
-            for (Change change : unsynced) {
+            for (EntryChange change : unsynced) {
                 if (keepChange.getAsBoolean()) {
                     change.applyTo(copy.cached);
                 }
@@ -139,7 +139,8 @@ sealed interface Inode {
                 throw new AssertionError("mapped a hole");
             }
             if (!cached.memory.isNative()) {
-                cached.memory = Arena.ofAuto().allocate(cached.memory.byteSize()).copyFrom(cached.memory);
+                cached.memory =
+                        Arena.ofAuto().allocate(cached.memory.byteSize()).copyFrom(cached.memory);
             }
             MemorySegment mapped = cached.memory;
             return mapped.asSlice(0, bytes).asReadOnly().reinterpret(arena, _ -> Reference.reachabilityFence(mapped));

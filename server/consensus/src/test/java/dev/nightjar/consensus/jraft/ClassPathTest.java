@@ -60,7 +60,8 @@ class ClassPathTest {
                         "java..",
                         "org.slf4j..",
                         "org.jspecify..",
-                        "dev.nightjar.base..", "dev.nightjar.fs..",
+                        "dev.nightjar.base..",
+                        "dev.nightjar.fs..",
                         "dev.nightjar.consensus",
                         "dev.nightjar.consensus.log")
                 .check(NIGHTJAR_CLASSES);

@@ -132,7 +132,9 @@ class LogLoaderTest {
             assertThatThrownBy(() -> log.append(unsynced)).isInstanceOf(IOException.class);
         }
         assertThat(lastIndexOn(disk)).isEqualTo(2);
-        assertThat(lastIndexOn(disk.crashLosingWrites(false))).as("after a power loss").isEqualTo(2);
+        assertThat(lastIndexOn(disk.crashLosingWrites(false)))
+                .as("after a power loss")
+                .isEqualTo(2);
     }
 
     private long lastIndexOn(FileSystem disk) throws IOException {

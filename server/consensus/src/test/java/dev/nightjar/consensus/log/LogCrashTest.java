@@ -68,7 +68,7 @@ class LogCrashTest {
     private static void checkTwice(FaultyFileSystem after, Model model, Operation inFlight, long seed)
             throws IOException {
         FaultyFileSystem again = after.copy();
-        again.failAfter((int) Math.floorMod(seed, 4L), FaultyFileSystem.Fault.CRASH);
+        again.failAfter(Math.floorMod(seed, 4L), FaultyFileSystem.Fault.CRASH);
         try (RaftLog log = TestLogs.open(again)) {
             check(log, model, inFlight);
         } catch (IOException powerCut) {

@@ -43,7 +43,9 @@ class RaftLogTest {
             }
             TestLogs.assertContains(log, 1, 300);
         }
-        assertThat(files.list(TestLogs.DIRECTORY)).filteredOn(RaftSegmentHeader::isSegmentName).hasSizeGreaterThan(3);
+        assertThat(files.list(TestLogs.DIRECTORY))
+                .filteredOn(RaftSegmentHeader::isSegmentName)
+                .hasSizeGreaterThan(3);
         try (RaftLog log = TestLogs.open(files)) {
             TestLogs.assertContains(log, 1, 300);
             log.append(TestLogs.group(301, 1, 20));
@@ -272,6 +274,8 @@ class RaftLogTest {
     }
 
     private static long segments(FaultyFileSystem files) {
-        return files.list(TestLogs.DIRECTORY).stream().filter(RaftSegmentHeader::isSegmentName).count();
+        return files.list(TestLogs.DIRECTORY).stream()
+                .filter(RaftSegmentHeader::isSegmentName)
+                .count();
     }
 }

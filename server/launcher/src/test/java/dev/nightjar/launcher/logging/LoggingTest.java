@@ -58,7 +58,7 @@ class LoggingTest {
                 .singleElement()
                 .asString()
                 .matches("\\{\"level\":\"info\",\"ts\":\"" + TIME
-                        + "\",\"caller\":\"log/LoggingTest\\.java:[1-9]\\d*\",\"msg\":\"serving\",\"took\":\"10ms\",\"count\":3,\"yes\":true,\"path\":\"a/b\","
+                        + "\",\"caller\":\"logging/LoggingTest\\.java:[1-9]\\d*\",\"msg\":\"serving\",\"took\":\"10ms\",\"count\":3,\"yes\":true,\"path\":\"a/b\","
                         + "\"urls\":\\[\"http://a:1\",\"http://b:2\"]}");
     }
 
@@ -186,8 +186,8 @@ class LoggingTest {
         log.info("plain");
 
         assertThat(lines().get(0))
-                .matches(TIME + "\twarn\tlog/LoggingTest\\.java:[1-9]\\d*\ttwo\\\\nlines\t\\{\"size\":1}");
-        assertThat(lines().get(1)).matches(TIME + "\tinfo\tlog/LoggingTest\\.java:[1-9]\\d*\tplain");
+                .matches(TIME + "\twarn\tlogging/LoggingTest\\.java:[1-9]\\d*\ttwo\\\\nlines\t\\{\"size\":1}");
+        assertThat(lines().get(1)).matches(TIME + "\tinfo\tlogging/LoggingTest\\.java:[1-9]\\d*\tplain");
     }
 
     @Test
@@ -216,8 +216,8 @@ class LoggingTest {
         log.info("classic");
         log.atInfo().addKeyValue("key", 1).log("fluent");
 
-        assertThat(lines().get(0)).contains("\"caller\":\"log/LoggingTest.java:" + (line + 1) + "\"");
-        assertThat(lines().get(1)).contains("\"caller\":\"log/LoggingTest.java:" + (line + 2) + "\"");
+        assertThat(lines().get(0)).contains("\"caller\":\"logging/LoggingTest.java:" + (line + 1) + "\"");
+        assertThat(lines().get(1)).contains("\"caller\":\"logging/LoggingTest.java:" + (line + 2) + "\"");
     }
 
     @Test

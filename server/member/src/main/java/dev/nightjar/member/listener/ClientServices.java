@@ -130,18 +130,17 @@ public final class ClientServices {
         Registries registries = node.state.registries;
         Supplier<AuthView> authView = registries.auth()::view;
         HeaderWriter headers = new HeaderWriter(raft.identity().clusterId(), memberId, raft::term);
-        RequestObserver observer =
-                new RequestMetrics(metrics, node.state.counts, config.monitoring().slowApplyThreshold());
+        RequestObserver observer = new RequestMetrics(
+                metrics, node.state.counts, config.monitoring().slowApplyThreshold());
         boolean certAuth = config.client().tls().verification().certAuth();
-        Authenticator authenticator =
-                new Authenticator(registries, raft, reads.barrier(), tokens, certAuth, rootToken);
+        Authenticator authenticator = new Authenticator(registries, raft, reads.barrier(), tokens, certAuth, rootToken);
         var passwords = new PasswordHasher(config.client().auth().bcryptCost(), SecureRandom::new);
         RequestSizeLimit sizeLimit = new RequestSizeLimit(memberId, requests.maxRequestBytes());
         Duration electionTimeout = config.raft().electionTimeout();
         long quotaBytes = node.settings.reportedQuotaBytes();
         Duration maxDelay = config.maxThrottleDelay();
-        LeaseServer leases =
-                new LeaseServer(reads, writes, raft, registries, node.replication.leaseRouter, headers, observer, electionTimeout);
+        LeaseServer leases = new LeaseServer(
+                reads, writes, raft, registries, node.replication.leaseRouter, headers, observer, electionTimeout);
         LockQueue locks = new LockQueue(reads, writes, shards, authView, leases, sizeLimit);
         Predicate<String> hasLeader = method -> hasLeader(method, raft, registries.standby());
         CallInterceptor interceptor =
@@ -157,8 +156,29 @@ public final class ClientServices {
                 .add(leases)
                 .add(new LockServer(node.state.store, headers, locks))
                 .add(new ElectionServer(reads, shards, headers, locks))
-                .add(new AuthServer(reads, writes, authView, headers, observer, tokens, passwords, node.threads.passwords, sizeLimit))
-                .add(new MaintenanceServer(node.maintenance.defragmenter, node.replication.consensus, quotaBytes, node.threads.hashes, node.maintenance::isClosing, node.maintenance.observer, reads, writes, raft, registries, headers, maxDelay))
+                .add(new AuthServer(
+                        reads,
+                        writes,
+                        authView,
+                        headers,
+                        observer,
+                        tokens,
+                        passwords,
+                        node.threads.passwords,
+                        sizeLimit))
+                .add(new MaintenanceServer(
+                        node.maintenance.defragmenter,
+                        node.replication.consensus,
+                        quotaBytes,
+                        node.threads.hashes,
+                        node.maintenance::isClosing,
+                        node.maintenance.observer,
+                        reads,
+                        writes,
+                        raft,
+                        registries,
+                        headers,
+                        maxDelay))
                 .add(new ClusterServer(
                         node.membership.cluster,
                         registries.members(),
@@ -169,8 +189,7 @@ public final class ClientServices {
                         InstantSource.system(),
                         observer))
                 .add(new WatcherListServer(memberId, node.state.watchShards::stats, node.threads.scrapes))
-                .add(new UsageServer(
-                        memberId, node.state.store, node.pool, quotaBytes, reads.executor(), maxDelay))
+                .add(new UsageServer(memberId, node.state.store, node.pool, quotaBytes, reads.executor(), maxDelay))
                 .add(new HistoryServer(reads, maxDelay))
                 .add(new StandbyServer(standby))
                 .handlers();

@@ -176,12 +176,13 @@ class PeerTlsTest {
         ServerConfig.PeerClient links = ServerConfig.of(tlsFlags(Certificates.server(authority), authority))
                 .peer()
                 .outbound();
-        Peer three = peers.start(
-                TestPeers.CLUSTER,
-                new MemberId(3),
-                null,
-                TlsEndpoint.openForPeerRpc(
-                        new ServerConfig.PeerClient(links.tls(), "cluster.invalid", links.readTimeout()))::clientContext);
+        Peer three =
+                peers.start(
+                        TestPeers.CLUSTER,
+                        new MemberId(3),
+                        null,
+                        TlsEndpoint.openForPeerRpc(new ServerConfig.PeerClient(
+                                links.tls(), "cluster.invalid", links.readTimeout()))::clientContext);
         assertReachable(three, 1);
         assertThat(one.network().isLocalMemberRemoved()).isFalse();
     }

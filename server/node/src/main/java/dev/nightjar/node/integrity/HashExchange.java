@@ -64,7 +64,11 @@ public final class HashExchange {
 
     /** @param closing whether the member is shutting down, which aborts a hash */
     public HashExchange(
-            MemberId self, StoreReader store, MemberRegistry members, PeerQueries queries, Executor hashExecutor,
+            MemberId self,
+            StoreReader store,
+            MemberRegistry members,
+            PeerQueries queries,
+            Executor hashExecutor,
             BooleanSupplier closing,
             MaintenanceObserver observer) {
         this.self = self;

@@ -38,7 +38,7 @@ public final class Scrubber {
     private static final Duration MAX_DELAY = Duration.ofSeconds(10);
 
     private final StoreReader store;
-private final Supplier<Compaction> compaction;
+    private final Supplier<Compaction> compaction;
     private final ScheduledExecutorService executor;
     private final InstantSource clock;
     private final Throttle throttle = new Throttle(DELAY_FACTOR, MAX_DELAY);
@@ -50,10 +50,13 @@ private final Supplier<Compaction> compaction;
     private boolean requested;
     private long passBytes;
 
-    public Scrubber(StoreReader store,
-Supplier<Compaction> compaction, ScheduledExecutorService executor, InstantSource clock) {
+    public Scrubber(
+            StoreReader store,
+            Supplier<Compaction> compaction,
+            ScheduledExecutorService executor,
+            InstantSource clock) {
         this.store = store;
-this.compaction = compaction;
+        this.compaction = compaction;
         this.executor = executor;
         this.clock = clock;
     }

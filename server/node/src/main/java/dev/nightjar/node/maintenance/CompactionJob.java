@@ -23,7 +23,7 @@ final class CompactionJob {
     private static final int URGENT_STEPS = 32;
 
     private final StoreReader store;
-private final Supplier<Compaction> compaction;
+    private final Supplier<Compaction> compaction;
     private final MaintenanceExecutor executor;
     private final MaintenanceThrottle throttle;
     private final MergeJob merges;
@@ -43,7 +43,7 @@ private final Supplier<Compaction> compaction;
 
     CompactionJob(
             StoreReader store,
-Supplier<Compaction> compaction,
+            Supplier<Compaction> compaction,
             MaintenanceExecutor executor,
             MaintenanceThrottle throttle,
             MergeJob merges,
@@ -51,7 +51,7 @@ Supplier<Compaction> compaction,
             CompactionSettings settings,
             MaintenanceObserver observer) {
         this.store = store;
-this.compaction = compaction;
+        this.compaction = compaction;
         this.executor = executor;
         this.throttle = throttle;
         this.merges = merges;

@@ -35,7 +35,7 @@ final class MergeJob {
     static final int MAX_WAITERS = 100;
 
     private final StoreReader store;
-private final Supplier<Compaction> compaction;
+    private final Supplier<Compaction> compaction;
     private final Supplier<QuotaUsage> usage;
     private final MaintenanceExecutor executor;
     private final MaintenanceThrottle throttle;
@@ -52,7 +52,7 @@ private final Supplier<Compaction> compaction;
 
     MergeJob(
             StoreReader store,
-Supplier<Compaction> compaction,
+            Supplier<Compaction> compaction,
             Supplier<QuotaUsage> usage,
             MaintenanceExecutor executor,
             MaintenanceThrottle throttle,
@@ -60,7 +60,7 @@ Supplier<Compaction> compaction,
             Predicate<Exception> borrowSpace,
             MaintenanceObserver observer) {
         this.store = store;
-this.compaction = compaction;
+        this.compaction = compaction;
         this.usage = usage;
         this.executor = executor;
         this.throttle = throttle;

@@ -65,9 +65,11 @@ public final class StoreMaintenance {
         throttle = new MaintenanceThrottle(store, usage, settings);
         throttle.onBusy(nanoTime.getAsLong());
         indexSnapshots = new IndexSnapshotJob(store::compaction, usage, executor);
-        merges = new MergeJob(store, store::compaction, usage, executor, throttle, indexSnapshots, borrowSpace, observer);
+        merges = new MergeJob(
+                store, store::compaction, usage, executor, throttle, indexSnapshots, borrowSpace, observer);
         waiters = new CompactionWaiters(store, executor);
-        compactions = new CompactionJob(store, store::compaction, executor, throttle, merges, waiters, settings, observer);
+        compactions =
+                new CompactionJob(store, store::compaction, executor, throttle, merges, waiters, settings, observer);
         scheduledRevision = store.compactedRevision();
     }
 

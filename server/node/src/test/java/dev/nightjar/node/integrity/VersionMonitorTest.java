@@ -34,7 +34,12 @@ class VersionMonitorTest {
         monitors.put(
                 member,
                 new VersionMonitor(
-                        node.raft, node.state.registries, node.replication.queries, node.replication.writes, node.stopped()::complete, version));
+                        node.raft,
+                        node.state.registries,
+                        node.replication.queries,
+                        node.replication.writes,
+                        node.stopped()::complete,
+                        version));
     }
 
     /** Runs one check on every member and waits for the leader's queries to finish. */

@@ -41,7 +41,8 @@ final class MembershipReconcilerTest {
             assertThat(result.get()).isInstanceOf(Result.MembersChanged.class);
 
             Node successor = cluster.node(cluster.awaitLeader(removed));
-            ThreeNodeCluster.await(() -> !successor.replication.consensus.membership().isRequired(removed));
+            ThreeNodeCluster.await(
+                    () -> !successor.replication.consensus.membership().isRequired(removed));
         }
     }
 }

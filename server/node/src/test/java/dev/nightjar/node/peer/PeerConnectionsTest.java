@@ -382,7 +382,7 @@ class PeerConnectionsTest {
     void foreign_and_removed_members_are_rejected_with_the_reason() throws Exception {
         Peer two = peers.start(2);
         two.network().serve(PeerChannel.LOG, PeerConnectionsTest::echo);
-        Peer foreign = peers.start(0xbad, new MemberId(3), null, TestPeers::noTls);
+        Peer foreign = peers.start(0xbad, 3);
         PeerException rejection = failureOf(send(foreign, TWO, number(1)));
         assertThat(rejection).hasMessage("cluster ID mismatch");
         assertThat(rejection.reason()).isEqualTo(Reason.REFUSED);
@@ -470,7 +470,7 @@ class PeerConnectionsTest {
         MemberId successor = new MemberId(9);
         peers.urls.put(successor, peers.urls(TWO));
 
-        Peer foreign = peers.start(0xbad, new MemberId(3), null, TestPeers::noTls);
+        Peer foreign = peers.start(0xbad, 3);
         assertThat(failureOf(send(foreign, successor, number(1)))).hasMessage("cluster ID mismatch");
         assertThat(failureOf(send(two, successor, number(1)))).hasMessageStartingWith("member ID mismatch");
         assertThat(serviceLog.messages()).doesNotContain("ignored streaming request; ID mismatch");

@@ -60,11 +60,12 @@ public final class TestPeers implements AddressBook, AutoCloseable {
 
     /** Starts a plaintext member and registers its new address. */
     Peer start(long id) throws Exception {
-        return start(CLUSTER, new MemberId(id), null, TestPeers::noTls);
+        return start(CLUSTER, id);
     }
 
-    static SslContext noTls() {
-        throw new IllegalStateException("no TLS");
+    /** Starts a plaintext member of any cluster. */
+    Peer start(long cluster, long id) throws Exception {
+ return start(cluster, new MemberId(id), null, () -> { throw new IllegalStateException("no TLS"); });
     }
 
     /**
@@ -75,7 +76,9 @@ public final class TestPeers implements AddressBook, AutoCloseable {
      */
     public Peer start(long cluster, MemberId id, @Nullable WireTls port, Supplier<SslContext> tls) throws Exception {
         var network = new PeerConnections(
-                cluster, id, InstantSource.system(),
+                cluster,
+                id,
+                InstantSource.system(),
                 this,
                 loops,
                 new PeerConnections.Limits(deadPeerTimeout, 64 << 20, 256 << 20),

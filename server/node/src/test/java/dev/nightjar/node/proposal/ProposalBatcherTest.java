@@ -186,11 +186,13 @@ final class ProposalBatcherTest {
         Proposer proposer = new Proposer(
                 proposals,
                 new LogModel(Runnable::run).member(0),
-                new Lessor(store, new LeaseTable()), ManualProposer.clock(),
+                new Lessor(store, new LeaseTable()),
+                ManualProposer.clock(),
                 TestNodes.noNetwork(),
                 Runnable::run,
                 timer,
-                new Proposer.Timeouts(Duration.ofSeconds(1), Duration.ofSeconds(7)), 128 << 20,
+                new Proposer.Timeouts(Duration.ofSeconds(1), Duration.ofSeconds(7)),
+                128 << 20,
                 spaceGuard);
         byte[] body = new byte[40_000];
         for (CommandType type : List.of(CommandType.LEASE_GRANT, CommandType.PUT, CommandType.ALARM)) {

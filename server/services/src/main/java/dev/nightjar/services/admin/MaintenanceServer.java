@@ -368,7 +368,8 @@ public final class MaintenanceServer implements MethodRegistry.Service {
                 new ChunkSender.Readers(reads.executor(), 1),
                 () -> StoreBackup.take(reads.store(), registries),
                 MinReadRate.DEFAULT,
-                snapshots, observer::onBackupSent,
+                snapshots,
+                observer::onBackupSent,
                 maxThrottleDelay,
                 reads.store()::publishedRevision);
     }

@@ -82,7 +82,8 @@ final class SnapshotCallTest {
                 new ChunkSender.Readers(work::add, 1),
                 () -> StoreBackup.take(store, new Registries(store, leases, LoginListener.NONE)),
                 minReadRate,
-                permits, _ -> {},
+                permits,
+                _ -> {},
                 Throttle.DEFAULT_MAX_DELAY,
                 store::publishedRevision);
     }

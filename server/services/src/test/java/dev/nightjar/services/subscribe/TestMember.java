@@ -128,8 +128,18 @@ final class TestMember implements AutoCloseable {
                         new Authenticator(registries, node.raft, reads.barrier(), tokens, false, null),
                         node.state.retentionLimiter,
                         Duration.ofHours(1))
-                .add(new KvServer(reads, node.replication.writes, node.raft, authView, headers, observer, sizeLimit, 10_000))
-                .add(new AuthServer(reads, node.replication.writes, authView, headers, observer, tokens, passwords, node.threads.passwords, sizeLimit))
+                .add(new KvServer(
+                        reads, node.replication.writes, node.raft, authView, headers, observer, sizeLimit, 10_000))
+                .add(new AuthServer(
+                        reads,
+                        node.replication.writes,
+                        authView,
+                        headers,
+                        observer,
+                        tokens,
+                        passwords,
+                        node.threads.passwords,
+                        sizeLimit))
                 .add(new WatchServer(shards, headers, observer))
                 .add(new SubscriptionServer(reads, shards, registries, observer, MAX_REQUEST_BYTES, minReadRate))
                 .handlers();

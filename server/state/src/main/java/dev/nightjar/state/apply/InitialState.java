@@ -6,6 +6,7 @@ package dev.nightjar.state.apply;
 
 import dev.nightjar.mvcc.HistoryDigest;
 import dev.nightjar.mvcc.KvHash;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.mvcc.StoreWriter;
 import dev.nightjar.mvcc.rows.Row;
 import dev.nightjar.mvcc.rows.RowTypes;
@@ -41,7 +42,7 @@ public final class InitialState {
     }
 
     /** Returns that digest, which later members receive with their first snapshot, or {@link HistoryDigest#NONE}. */
-    public static int digest(StoreWriter store) {
+    public static int digest(StoreReader store) {
         byte[] row = store.row(RowTypes.INITIAL_DIGEST, ID);
         return row == null ? HistoryDigest.NONE : ByteBuffer.wrap(row).getInt();
     }

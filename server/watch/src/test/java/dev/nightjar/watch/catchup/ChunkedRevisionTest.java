@@ -11,14 +11,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.StoreTestUtil;
-import dev.nightjar.mvcc.range.KeyRange;
-import dev.nightjar.mvcc.range.KeyRangeSet;
+import dev.nightjar.mvcc.range.RangeSets;
 import dev.nightjar.watch.history.EventHistory;
 import dev.nightjar.watch.history.WatchHistory;
 import dev.nightjar.watch.model.WatchLimits;
 import dev.nightjar.watch.model.WatchOptions;
 import java.io.IOException;
-import java.util.Objects;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -33,7 +31,7 @@ final class ChunkedRevisionTest {
             ChunkedRevision response = new ChunkedRevision(
                     new WatchHistory(store.changes(), new EventHistory(1 << 20, revision)),
                     new WatchLimits.Revision(400, 1000, 10, 2),
-                    KeyRangeSet.of(Objects.requireNonNull(KeyRange.of(StoreTestUtil.ALL, StoreTestUtil.ALL))),
+                    RangeSets.parse("a..z"),
                     new WatchOptions(false, false, false, true, fragment),
                     revision,
                     0,

@@ -32,8 +32,8 @@ class RangeIndexTest {
     }
 
     private static KeyRange range(String key, String end) {
-        return Objects.requireNonNull(KeyRange.of(
-                KeyText.bytes(key).toByteArray(), KeyText.bytes(end).toByteArray()));
+        return Objects.requireNonNull(
+                KeyRange.of(KeyText.bytes(key).toByteArray(), KeyText.bytes(end).toByteArray()));
     }
 
     @Test

@@ -63,7 +63,9 @@ class CitedTestsTest {
 
     private static List<Path> testDirectories() throws IOException {
         try (Stream<Path> modules = Files.walk(ROOT, 2)) {
-            return modules.map(module -> module.resolve("src/test/java")).filter(Files::isDirectory).toList();
+            return modules.map(module -> module.resolve("src/test/java"))
+                    .filter(Files::isDirectory)
+                    .toList();
         }
     }
 

@@ -47,28 +47,29 @@ class LayeringTest {
     private static final int MAX_TYPES_PER_PACKAGE = 80;
 
     /** The root package of each module, and the modules that it may use together with their own dependencies. */
-    private static final Map<String, List<String>> MODULES = Map.ofEntries(Map.entry("proto", List.of()),
-Map.entry("base", List.of()),
-Map.entry("fs", List.of("base")),
-Map.entry("cli", List.of()),
-Map.entry("clientcore", List.of("proto", "base")),
-Map.entry("client", List.of("clientcore")),
-Map.entry("ctl", List.of("clientcore", "fs", "cli")),
-Map.entry("wire", List.of("base")),
-Map.entry("consensus", List.of("fs")),
-Map.entry("mvcc", List.of("proto", "fs")),
-Map.entry("watch", List.of("mvcc")),
-Map.entry("state", List.of("watch")),
-Map.entry("backup", List.of("state")),
-Map.entry("standby", List.of("state", "clientcore")),
-Map.entry("gateway", List.of("proto", "wire")),
-Map.entry("config", List.of("backup", "standby", "consensus", "wire")),
-Map.entry("node", List.of("config")),
-Map.entry("services", List.of("node")),
-Map.entry("member", List.of("services", "gateway")),
-Map.entry("launcher", List.of("member", "cli")),
-Map.entry("testkit", List.of("member")),
-Map.entry("embedded", List.of("member")));
+    private static final Map<String, List<String>> MODULES = Map.ofEntries(
+            Map.entry("proto", List.of()),
+            Map.entry("base", List.of()),
+            Map.entry("fs", List.of("base")),
+            Map.entry("cli", List.of()),
+            Map.entry("clientcore", List.of("proto", "base")),
+            Map.entry("client", List.of("clientcore")),
+            Map.entry("ctl", List.of("clientcore", "fs", "cli")),
+            Map.entry("wire", List.of("base")),
+            Map.entry("consensus", List.of("fs")),
+            Map.entry("mvcc", List.of("proto", "fs")),
+            Map.entry("watch", List.of("mvcc")),
+            Map.entry("state", List.of("watch")),
+            Map.entry("backup", List.of("state")),
+            Map.entry("standby", List.of("state", "clientcore")),
+            Map.entry("gateway", List.of("proto", "wire")),
+            Map.entry("config", List.of("backup", "standby", "consensus", "wire")),
+            Map.entry("node", List.of("config")),
+            Map.entry("services", List.of("node")),
+            Map.entry("member", List.of("services", "gateway")),
+            Map.entry("launcher", List.of("member", "cli")),
+            Map.entry("testkit", List.of("member")),
+            Map.entry("embedded", List.of("member")));
 
     private static final JavaClasses ALL = new ClassFileImporter()
             .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
@@ -93,7 +94,8 @@ Map.entry("embedded", List.of("member")));
     }
 
     private static boolean mayUse(String module, String other) {
-        return module.equals(other) || Objects.requireNonNull(MODULES.get(module)).stream().anyMatch(next -> mayUse(next, other));
+        return module.equals(other)
+                || Objects.requireNonNull(MODULES.get(module)).stream().anyMatch(next -> mayUse(next, other));
     }
 
     /** Returns the patterns that match these packages and their sub-packages. */
@@ -104,7 +106,8 @@ Map.entry("embedded", List.of("member")));
     @ParameterizedTest
     @MethodSource("modules")
     void module_does_not_depend_on_forbidden_modules(String module) {
-        String forbidden = modules().stream().filter(other -> !mayUse(module, other)).collect(Collectors.joining(" "));
+        String forbidden =
+                modules().stream().filter(other -> !mayUse(module, other)).collect(Collectors.joining(" "));
         noClasses()
                 .that()
                 .resideInAnyPackage(packages(module))
@@ -136,8 +139,8 @@ Map.entry("embedded", List.of("member")));
         "mvcc watch state, com.google.protobuf.. com.google.gson.. org.slf4j.. com.google.errorprone.annotations.."
     })
     void module_uses_only_allowed_libraries(String modules, String libraries) {
-        String[] allowed = (libraries + " java.. javax.net.ssl.. org.jspecify.annotations.. dev.nightjar.*..")
-                .split(" ");
+        String[] allowed =
+                (libraries + " java.. javax.net.ssl.. org.jspecify.annotations.. dev.nightjar.*..").split(" ");
         classes()
                 .that()
                 .resideInAnyPackage(packages(modules))
@@ -267,7 +270,8 @@ Map.entry("embedded", List.of("member")));
     void packages_do_not_exceed_the_size_limit() {
         Map<String, Long> typesPerPackage = ALL.stream()
                 .filter(type -> type.isTopLevelClass() && !type.getSimpleName().equals("package-info"))
-                .filter(type -> !type.getPackageName().startsWith(ROOT + "proto.")) // generated from etcd's .proto files
+                .filter(type ->
+                        !type.getPackageName().startsWith(ROOT + "proto.")) // generated from etcd's .proto files
                 .collect(Collectors.groupingBy(JavaClass::getPackageName, Collectors.counting()));
 
         assertThat(typesPerPackage)
@@ -305,7 +309,8 @@ Map.entry("embedded", List.of("member")));
                 .resideInAnyPackage(packages("services.token member.tls"))
                 .should()
                 .dependOnClassesThat(resideInAnyPackage(packages("mvcc watch state node"))
-                        .and(resideOutsideOfPackages("dev.nightjar.state", "dev.nightjar.state.auth", "dev.nightjar.node.logging")))
+                        .and(resideOutsideOfPackages(
+                                "dev.nightjar.state", "dev.nightjar.state.auth", "dev.nightjar.node.logging")))
                 .check(ALL);
     }
 
@@ -369,7 +374,8 @@ Map.entry("embedded", List.of("member")));
     void server_uses_no_jvm_wide_schedulers() {
         noClasses()
                 .that()
-                .resideInAnyPackage(packages("base fs wire consensus mvcc watch state backup standby gateway" + " config node services member embedded"))
+                .resideInAnyPackage(packages("base fs wire consensus mvcc watch state backup standby gateway"
+                        + " config node services member embedded"))
                 .and()
                 .doNotHaveSimpleName("S3Store")
                 .and()

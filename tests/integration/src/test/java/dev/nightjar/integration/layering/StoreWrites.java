@@ -31,7 +31,9 @@ final class StoreWrites {
     static DescribedPredicate<JavaMethodCall> call(Map<String, Set<String>> methods) {
         return DescribedPredicate.describe(
                 "modify the store",
-                call -> methods.entrySet().stream().anyMatch(type -> type.getValue().contains(call.getName()) && call.getTargetOwner().isAssignableTo(type.getKey())));
+                call -> methods.entrySet().stream()
+                        .anyMatch(type -> type.getValue().contains(call.getName())
+                                && call.getTargetOwner().isAssignableTo(type.getKey())));
     }
 
     /** Returns the listed methods that no longer exist. A rename would otherwise disable the rule silently. */

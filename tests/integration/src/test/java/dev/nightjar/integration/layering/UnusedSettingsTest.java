@@ -37,7 +37,12 @@ class UnusedSettingsTest {
     void every_setting_is_used_or_documented_as_ignored() {
         Set<String> unused = new ClassFileImporter()
                         .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
-                        .importPackages("dev.nightjar.config", "dev.nightjar.node", "dev.nightjar.services", "dev.nightjar.member", "dev.nightjar.launcher")
+                        .importPackages(
+                                "dev.nightjar.config",
+                                "dev.nightjar.node",
+                                "dev.nightjar.services",
+                                "dev.nightjar.member",
+                                "dev.nightjar.launcher")
                         .stream()
                         .filter(type -> type.isRecord()
                                 && type.getName()

@@ -78,15 +78,15 @@ class LiveMigrationTest {
         source.put(key, "");
         RangeRequest request =
                 RangeRequest.newBuilder().setKey(ByteString.copyFromUtf8(key)).build();
-        Await.until(
-                key, TIMEOUT, () -> destination.kv().range(request).getCount() == 1);
+        Await.until(key, TIMEOUT, () -> destination.kv().range(request).getCount() == 1);
     }
 
     private Process startMirror() throws IOException {
         ProcessBuilder builder =
                 new ProcessBuilder("sh", "-c", "exec " + documented("make-mirror")).redirectErrorStream(true);
         builder.environment().putAll(environment);
-        Process mirror = builder.redirectOutput(directory.resolve("mirror.log").toFile()).start();
+        Process mirror =
+                builder.redirectOutput(directory.resolve("mirror.log").toFile()).start();
         Commands.destroyOnJvmExit(mirror);
         return mirror;
     }

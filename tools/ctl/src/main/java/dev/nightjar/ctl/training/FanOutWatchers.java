@@ -21,7 +21,6 @@ final class FanOutWatchers {
     /** Only guards against a hang: the training may run at a low priority on a busy machine. */
     private static final long TIMEOUT_SECONDS = 300;
 
-
     private final CountDownLatch created;
     private long events;
     private @Nullable Throwable failure;
