@@ -77,25 +77,6 @@
     <tink.version>1.24.0</tink.version>
     <opentelemetry.version>1.68.0</opentelemetry.version>
 
-    <!-- What every shaded jar leaves out of JRaft: the classes that server/consensus replaces or generates again, the
-         registration of the default transport, and the resources that only the replaced classes need. -->
-    <jraft.replaced>
-      com/alipay/sofa/jraft/NodeManager.class,
-      com/alipay/sofa/jraft/rpc/ProtobufMsgFactory.class,
-      com/alipay/sofa/jraft/rpc/RpcUtils.class,
-      com/alipay/sofa/jraft/util/LogExceptionHandler*,
-      com/alipay/sofa/jraft/util/NamedThreadFactory*,
-      com/alipay/sofa/jraft/util/SignalHelper*,
-      com/alipay/sofa/jraft/util/SystemPropertyUtil*,
-      com/alipay/sofa/jraft/util/ThreadPoolsFactory*,
-      com/alipay/sofa/jraft/**/*Outter*,
-      com/alipay/sofa/jraft/rpc/CliRequests*,
-      com/alipay/sofa/jraft/rpc/RpcRequests*,
-      META-INF/services/com.alipay.sofa.jraft.rpc.RaftRpcFactory,
-      META-INF/services/com.alipay.sofa.jraft.util.JRaftSignalHandler,
-      raft.desc
-    </jraft.replaced>
-
     <!-- The console's libraries. server/console/src/main/resources/dev/nightjar/console/files.properties repeats these versions. -->
     <lit-html.version>3.3.2</lit-html.version>
     <uplot.version>1.6.30</uplot.version>
@@ -117,12 +98,19 @@
     <nullaway.version>0.14.3</nullaway.version>
     <palantir.version>2.103.0</palantir.version>
     <checkstyle.version>13.5.0</checkstyle.version>
-    <errorprone.args>-XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:ArrayRecordComponent:OFF -Xep:MissingSummary:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</errorprone.args>
+    <errorprone.excluded>generated-sources</errorprone.excluded>
+    <errorprone.args>-XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/(${errorprone.excluded})/.* -Xep:ArrayRecordComponent:OFF -Xep:MissingSummary:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</errorprone.args>
 
     <!-- Maven runs the tests of the gate: those without the tag of a suite. Keep the list equal to build-support/suites. -->
     <nightjar.suites>overload,memory,fuzz,faults,backup,standby,operations,java-client,ecosystem,packaging,on-etcd,containers</nightjar.suites>
     <nightjar.excludedTags>${nightjar.suites}</nightjar.excludedTags>
     <nightjar.reports>surefire-reports</nightjar.reports>
+
+    <!-- Tells heavy tests to run at a small size. -->
+    <nightjar.quick>false</nightjar.quick>
+
+    <!-- The test JVMs of a module whose tests start clusters. Each JVM costs some seconds of CPU time to warm up. -->
+    <nightjar.cluster.forks>3</nightjar.cluster.forks>
 
     <!-- The phase that shades the libraries and links the runtime. -->
     <nightjar.shade.phase>package</nightjar.shade.phase>
@@ -531,6 +519,7 @@
             <reportsDirectory>${project.build.directory}/${nightjar.reports}</reportsDirectory>
             <excludedGroups>${nightjar.excludedTags}</excludedGroups>
             <systemPropertyVariables>
+              <nightjar.quick>${nightjar.quick}</nightjar.quick>
               <junit.jupiter.execution.timeout.default>600 s</junit.jupiter.execution.timeout.default>
               <junit.jupiter.execution.timeout.threaddump.enabled>true</junit.jupiter.execution.timeout.threaddump.enabled>
               <!-- A leak report shows only the allocation, because a stack trace for every access is slow. -->
@@ -557,70 +546,99 @@
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-shade-plugin</artifactId>
           <version>3.6.2</version>
+          <!-- Applies to every shaded jar, including the published ones. -->
           <configuration>
-            <!-- The uber jar that ./nightjar runs. One jar starts faster, because class loading searches every jar. -->
-            <outputFile>${project.build.directory}/dist/${project.artifactId}.jar</outputFile>
             <createDependencyReducedPom>false</createDependencyReducedPom>
-            <transformers>
-              <transformer implementation="org.apache.maven.plugins.shade.resource.ServicesResourceTransformer"/>
-              <transformer implementation="org.apache.maven.plugins.shade.resource.ApacheLicenseResourceTransformer"/>
-              <transformer implementation="org.apache.maven.plugins.shade.resource.ApacheNoticeResourceTransformer"/>
-            </transformers>
             <filters>
               <filter>
-                <artifact>*:*</artifact>
-                <excludes>
-                  <!-- The multi-release directories contain only module descriptors. -->
-                  <exclude>META-INF/versions/**</exclude>
-                  <exclude>META-INF/maven/**</exclude>
-                  <exclude>META-INF/MANIFEST.MF</exclude>
-                  <exclude>module-info.class</exclude>
-                </excludes>
-              </filter>
-              <filter>
-                <artifact>com.google.api.grpc:proto-google-common-protos</artifact>
-                <includes>
-                  <!-- Only the HTTP annotations of the etcd API are needed. -->
-                  <include>com/google/api/Annotations*</include>
-                  <include>com/google/api/CustomHttp*</include>
-                  <include>com/google/api/Http*</include>
-                </includes>
-              </filter>
-              <filter>
-                <artifact>com.google.crypto.tink:tink</artifact>
-                <includes>
-                  <!-- The packages that AesGcmHkdfStreaming needs. -->
-                  <include>com/google/crypto/tink/*.class</include>
-                  <include>com/google/crypto/tink/config/**</include>
-                  <include>com/google/crypto/tink/internal/**</include>
-                  <include>com/google/crypto/tink/streamingaead/**</include>
-                  <include>com/google/crypto/tink/subtle/**</include>
-                  <include>com/google/crypto/tink/util/**</include>
-                </includes>
-              </filter>
-              <filter>
-                <artifact>org.webjars.npm:*</artifact>
-                <excludes>
-                  <!-- Source maps, type declarations and other builds of the same libraries. -->
-                  <exclude>**/*.map</exclude>
-                  <exclude>**/*.ts</exclude>
-                  <exclude>**/development/**</exclude>
-                  <exclude>**/node/**</exclude>
-                </excludes>
-              </filter>
-              <filter>
-                <artifact>io.grpc:grpc-services</artifact>
-                <includes>
-                  <!-- Only the generated classes of reflection are used. -->
-                  <include>io/grpc/reflection/v1/**</include>
-                </includes>
-              </filter>
-              <filter>
                 <artifact>com.alipay.sofa:jraft-core</artifact>
-                <excludes>${jraft.replaced}</excludes>
+                <excludes>
+                  <!-- Registers JRaft's default transport, which is not on the class path. Nightjar registers its own. -->
+                  <exclude>META-INF/services/com.alipay.sofa.jraft.rpc.RaftRpcFactory</exclude>
+                  <!-- The consensus module has replacements for these classes. -->
+                  <exclude>com/alipay/sofa/jraft/NodeManager.class</exclude>
+                  <exclude>com/alipay/sofa/jraft/rpc/ProtobufMsgFactory.class</exclude>
+                  <exclude>com/alipay/sofa/jraft/rpc/RpcUtils.class</exclude>
+                  <exclude>com/alipay/sofa/jraft/util/LogExceptionHandler*</exclude>
+                  <exclude>com/alipay/sofa/jraft/util/NamedThreadFactory*</exclude>
+                  <exclude>com/alipay/sofa/jraft/util/SignalHelper*</exclude>
+                  <exclude>com/alipay/sofa/jraft/util/SystemPropertyUtil*</exclude>
+                  <exclude>com/alipay/sofa/jraft/util/ThreadPoolsFactory*</exclude>
+                  <!-- The consensus module regenerates these classes. -->
+                  <exclude>com/alipay/sofa/jraft/**/*Outter*</exclude>
+                  <exclude>com/alipay/sofa/jraft/rpc/CliRequests*</exclude>
+                  <exclude>com/alipay/sofa/jraft/rpc/RpcRequests*</exclude>
+                  <!-- Needed only by the replaced classes. -->
+                  <exclude>META-INF/services/com.alipay.sofa.jraft.util.JRaftSignalHandler</exclude>
+                  <exclude>raft.desc</exclude>
+                </excludes>
               </filter>
             </filters>
           </configuration>
+          <executions>
+            <execution>
+              <id>dist</id>
+              <configuration>
+                <!-- The uber jar that ./nightjar runs. One jar starts faster, because class loading searches every jar. -->
+                <outputFile>${project.build.directory}/dist/${project.artifactId}.jar</outputFile>
+                <transformers>
+                  <transformer implementation="org.apache.maven.plugins.shade.resource.ServicesResourceTransformer"/>
+                  <transformer implementation="org.apache.maven.plugins.shade.resource.ApacheLicenseResourceTransformer"/>
+                  <transformer implementation="org.apache.maven.plugins.shade.resource.ApacheNoticeResourceTransformer"/>
+                </transformers>
+                <filters combine.children="append">
+                  <filter>
+                    <artifact>*:*</artifact>
+                    <excludes>
+                      <!-- The multi-release directories contain only module descriptors. -->
+                      <exclude>META-INF/versions/**</exclude>
+                      <exclude>META-INF/maven/**</exclude>
+                      <exclude>META-INF/MANIFEST.MF</exclude>
+                      <exclude>module-info.class</exclude>
+                    </excludes>
+                  </filter>
+                  <filter>
+                    <artifact>com.google.api.grpc:proto-google-common-protos</artifact>
+                    <includes>
+                      <!-- Only the HTTP annotations of the etcd API are needed. -->
+                      <include>com/google/api/Annotations*</include>
+                      <include>com/google/api/CustomHttp*</include>
+                      <include>com/google/api/Http*</include>
+                    </includes>
+                  </filter>
+                  <filter>
+                    <artifact>com.google.crypto.tink:tink</artifact>
+                    <includes>
+                      <!-- The packages that AesGcmHkdfStreaming needs. -->
+                      <include>com/google/crypto/tink/*.class</include>
+                      <include>com/google/crypto/tink/config/**</include>
+                      <include>com/google/crypto/tink/internal/**</include>
+                      <include>com/google/crypto/tink/streamingaead/**</include>
+                      <include>com/google/crypto/tink/subtle/**</include>
+                      <include>com/google/crypto/tink/util/**</include>
+                    </includes>
+                  </filter>
+                  <filter>
+                    <artifact>org.webjars.npm:*</artifact>
+                    <excludes>
+                      <!-- Source maps, type declarations and other builds of the same libraries. -->
+                      <exclude>**/*.map</exclude>
+                      <exclude>**/*.ts</exclude>
+                      <exclude>**/development/**</exclude>
+                      <exclude>**/node/**</exclude>
+                    </excludes>
+                  </filter>
+                  <filter>
+                    <artifact>io.grpc:grpc-services</artifact>
+                    <includes>
+                      <!-- Only the generated classes of reflection are used. -->
+                      <include>io/grpc/reflection/v1/**</include>
+                    </includes>
+                  </filter>
+                </filters>
+              </configuration>
+            </execution>
+          </executions>
         </plugin>
         <plugin>
           <groupId>io.github.ascopes</groupId>
@@ -705,6 +723,8 @@
       <id>quick</id>
       <properties>
         <nightjar.excludedTags>${nightjar.suites},full</nightjar.excludedTags>
+        <nightjar.quick>true</nightjar.quick>
+        <nightjar.cluster.forks>1</nightjar.cluster.forks>
       </properties>
     </profile>
     <profile>

@@ -136,6 +136,7 @@
             </configuration>
             <executions>
               <execution>
+                <id>dist</id>
                 <phase>package</phase>
                 <goals>
                   <goal>shade</goal>

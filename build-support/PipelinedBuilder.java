@@ -2,7 +2,9 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
+import java.util.Deque;
 import java.util.List;
+import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -27,7 +29,7 @@ import org.eclipse.sisu.Priority;
 /**
  * The Maven extension of {@code ./check}, which runs the tests of a module while its dependents are being built and
  * tested. Maven 3 starts a module only after the tests of its dependencies have passed. The server's modules form a
- * chain, and many tests wait for elections, so half of the CPU time would stay unused.
+ * chain, and many tests wait for elections, so much CPU time would stay unused.
  *
  * <p>If the property {@code nightjar.changed} has a comma-separated list of module directories, only those modules and
  * their dependents are tested.
@@ -40,6 +42,9 @@ public final class PipelinedBuilder implements Builder, MojosExecutionStrategy {
 
     private final ExecutorService tests = Executors.newFixedThreadPool(MODULES_UNDER_TEST);
     private final Builder modules;
+
+    /** The newest tests run first, because the modules that are built last have the tests that wait the longest. */
+    private final Deque<Runnable> waiting = new ConcurrentLinkedDeque<>();
 
     @Inject
     PipelinedBuilder(@Named("multithreaded") Builder modules) {
@@ -69,10 +74,11 @@ public final class PipelinedBuilder implements Builder, MojosExecutionStrategy {
             }
         }
         MavenProject module = session.getCurrentProject();
-        if (isAffected(module, session)) {
-            goals.stream()
-                    .filter(PipelinedBuilder::isTest)
-                    .forEach(goal -> tests.execute(() -> test(module, goal, session, runner)));
+        for (MojoExecution goal : goals) {
+            if (isTest(goal) && isAffected(module, session)) {
+                waiting.push(() -> test(module, goal, session, runner));
+                tests.execute(() -> waiting.pop().run());
+            }
         }
     }
 

@@ -33,11 +33,6 @@ jobs:
           java-version: 25
           cache: maven
 
-      - uses: actions/setup-go@v6
-        with:
-          go-version-file: tests/integration/clients/peers/go.mod
-          cache-dependency-path: tests/integration/clients/*/go.sum
-
       - run: ./check --full
 
       - name: Upload the test reports and server logs

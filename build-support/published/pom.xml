@@ -35,9 +35,6 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-shade-plugin</artifactId>
-          <configuration combine.self="override">
-            <createDependencyReducedPom>false</createDependencyReducedPom>
-          </configuration>
           <executions>
             <execution>
               <id>relocate</id>
@@ -199,7 +196,7 @@
                     <shadedPattern>${nightjar.relocated}.org.snakeyaml</shadedPattern>
                   </relocation>
                 </relocations>
-                <filters>
+                <filters combine.children="append">
                   <filter>
                     <artifact>*:*</artifact>
                     <!-- A resource gets into the jar only if it is listed here. -->

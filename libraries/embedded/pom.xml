@@ -93,7 +93,9 @@
               <filters combine.children="append">
                 <filter>
                   <artifact>com.alipay.sofa:jraft-core</artifact>
-                  <excludes>${jraft.replaced},com/alipay/sofa/jraft/rpc/impl/Bolt*</excludes>
+                  <excludes>
+                    <exclude>com/alipay/sofa/jraft/rpc/impl/Bolt*</exclude>
+                  </excludes>
                 </filter>
                 <filter>
                   <artifact>com.google.api.grpc:proto-google-common-protos</artifact>

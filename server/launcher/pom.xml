@@ -72,6 +72,7 @@
             <artifactId>maven-shade-plugin</artifactId>
             <executions>
               <execution>
+                <id>dist</id>
                 <phase>package</phase>
                 <goals>
                   <goal>shade</goal>

@@ -16,7 +16,7 @@
 
   <properties>
     <!-- The slow tests mostly wait for elections and timeouts. -->
-    <forkCount>3</forkCount>
+    <forkCount>${nightjar.cluster.forks}</forkCount>
   </properties>
 
   <dependencies>
@@ -36,6 +36,11 @@
     <dependency>
       <groupId>io.prometheus</groupId>
       <artifactId>prometheus-metrics-core</artifactId>
+    </dependency>
+    <dependency>
+      <!-- Declared before grpc-netty, so that its Guava for the JRE wins over the one for Android. -->
+      <groupId>io.grpc</groupId>
+      <artifactId>grpc-services</artifactId>
     </dependency>
     <dependency>
       <groupId>io.opentelemetry</groupId>

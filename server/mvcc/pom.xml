@@ -14,11 +14,6 @@
   <name>Nightjar MVCC</name>
   <description>The multi-version key-value store: revisions, the key index and the segment files.</description>
 
-  <properties>
-    <!-- The model tests are CPU-bound, and the limits on allocation assume optimized code. -->
-    <nightjar.test.jit/>
-  </properties>
-
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>
@@ -66,14 +61,4 @@
       </plugin>
     </plugins>
   </build>
-
-  <profiles>
-    <profile>
-      <!-- The tests that need the optimizing compiler are tagged "full". -->
-      <id>quick</id>
-      <properties>
-        <nightjar.test.jit>-XX:TieredStopAtLevel=1</nightjar.test.jit>
-      </properties>
-    </profile>
-  </profiles>
 </project>

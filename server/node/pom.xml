@@ -16,7 +16,7 @@
 
   <properties>
     <!-- The slow tests mostly wait for elections and timeouts. -->
-    <forkCount>3</forkCount>
+    <forkCount>${nightjar.cluster.forks}</forkCount>
   </properties>
 
   <dependencies>

@@ -14,11 +14,6 @@
   <name>Nightjar state</name>
   <description>The deterministic state machine: commands, leases, auth, members and snapshots.</description>
 
-  <properties>
-    <!-- The model tests are CPU-bound, and the limits on allocation assume optimized code. -->
-    <nightjar.test.jit/>
-  </properties>
-
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>
@@ -48,14 +43,4 @@
       <type>test-jar</type>
     </dependency>
   </dependencies>
-
-  <profiles>
-    <profile>
-      <!-- The tests that need the optimizing compiler are tagged "full". -->
-      <id>quick</id>
-      <properties>
-        <nightjar.test.jit>-XX:TieredStopAtLevel=1</nightjar.test.jit>
-      </properties>
-    </profile>
-  </profiles>
 </project>

@@ -14,11 +14,6 @@
   <name>Nightjar watch</name>
   <description>The watch engine: synced, unsynced and victim watchers on one shared history.</description>
 
-  <properties>
-    <!-- The model tests are CPU-bound, and the limits on allocation assume optimized code. -->
-    <nightjar.test.jit/>
-  </properties>
-
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>
@@ -40,14 +35,4 @@
       <type>test-jar</type>
     </dependency>
   </dependencies>
-
-  <profiles>
-    <profile>
-      <!-- The tests that need the optimizing compiler are tagged "full". -->
-      <id>quick</id>
-      <properties>
-        <nightjar.test.jit>-XX:TieredStopAtLevel=1</nightjar.test.jit>
-      </properties>
-    </profile>
-  </profiles>
 </project>

@@ -214,7 +214,6 @@
                 <include>dev/nightjar/integration/SmokeTest.java</include>
                 <include>dev/nightjar/integration/check/*Test.java</include>
                 <include>dev/nightjar/integration/layering/*Test.java</include>
-                <include>dev/nightjar/integration/recipes/*Test.java</include>
                 <include>dev/nightjar/integration/store/*Test.java</include>
               </includes>
             </configuration>

@@ -39,6 +39,7 @@ import org.springframework.core.env.Environment;
 @NightjarTest(
         seed = {"/app/min=1", "/shared/max=2"},
         resetBeforeEach = true)
+@Tag("full")
 class ConfigTest {
     private static final String IMPORT = "--spring.config.import=nightjar:/shared/,nightjar:/app";
 
@@ -199,7 +200,6 @@ class ConfigTest {
     }
 
     @Test
-    @Tag("full")
     void a_bean_in_use_never_has_half_a_transaction(NightjarCluster cluster, Store store) {
         setLimits(store, 0, 0);
         try (var context = Application.run(cluster, IMPORT)) {

@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.backup.objectstore.ArchiveUrl;
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.proto.v1.BackupStatus;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -250,7 +250,7 @@ abstract class ArchiveFixture implements Restore.Listener {
 
     final void assertRestores(TestMember source, Branch branch, RestoreTarget target) throws IOException {
         try (ScratchStore restored = run(new Restore(archive(), branch, target, this))) {
-            MvccStore store = restored.store();
+            StoreReader store = restored.store();
             assertThat(TestMember.state(store, restored.registries()))
                     .as("%s", target)
                     .isEqualTo(source.expected(target).state());

@@ -7,7 +7,7 @@ package dev.nightjar.backup;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.mvcc.MvccStore;
+import dev.nightjar.mvcc.StoreReader;
 import java.io.IOException;
 import java.io.InputStream;
 import java.time.Duration;
@@ -38,7 +38,7 @@ class FormatTest extends ArchiveFixture {
 
     private String describe(RestoreTarget target) throws IOException {
         try (ScratchStore restored = run(restore(target))) {
-            MvccStore store = restored.store();
+            StoreReader store = restored.store();
             List<String> lines = new ArrayList<>(TestMember.state(store, restored.registries()));
             lines.add("compacted " + store.compactedRevision());
             lines.addAll(TestMember.history(store, store.compactedRevision() + 1));

@@ -14,6 +14,7 @@ import dev.nightjar.mvcc.KvView;
 import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.RangeQuery;
 import dev.nightjar.mvcc.ResponseBudget;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.mvcc.stamp.Author;
 import dev.nightjar.mvcc.stamp.Stamp;
 import dev.nightjar.mvcc.storage.engine.SegmentLog;
@@ -328,7 +329,7 @@ final class TestMember implements AutoCloseable {
     }
 
     /** Describes the revision, keys, leases, users and roles. */
-    static List<String> state(MvccStore store, Registries registries) {
+    static List<String> state(StoreReader store, Registries registries) {
         List<String> lines = new ArrayList<>(List.of("revision " + store.publishedRevision()));
         for (KvView kv :
                 store.range(RangeQuery.range(new byte[] {0}, new byte[] {0})).kvs()) {
@@ -355,7 +356,7 @@ final class TestMember implements AutoCloseable {
     }
 
     /** Describes the changes from a revision on, with their times and authors. */
-    static List<String> history(MvccStore store, long from) {
+    static List<String> history(StoreReader store, long from) {
         List<String> lines = new ArrayList<>();
         var _ = store.changes().scan(from, store.publishedRevision(), change -> {
             Stamp stamp = change.stamp();

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs {@code ./check} in a checkout whose Maven only prints lines and writes a report. */
+/** Runs {@code ./check} in a checkout whose Maven, in most tests, only prints lines and writes a report. */
 @Tag("fixtures")
 @Tag("packaging")
 class CheckScriptTest {
@@ -31,16 +31,15 @@ class CheckScriptTest {
 
     @BeforeEach
     void copyScripts() throws IOException {
-        for (String file : List.of(
+        copy(
                 "check",
                 ".ci/run",
                 "build-support/find-jdk",
                 "build-support/jobs",
                 "build-support/tools",
-                "build-support/TestSummary.java")) {
-            Files.createDirectories(home.resolve(file).getParent());
-            Files.copy(ROOT.resolve(file), home.resolve(file), StandardCopyOption.COPY_ATTRIBUTES);
-        }
+                "build-support/TestSummary.java");
+        Files.createFile(
+                Files.createDirectories(home.resolve("target/pipeline")).resolve("PipelinedBuilder.class"));
         Files.writeString(home.resolve("build-support/suites"), """
                 # Name Tools Paths
                 one    sh    /peer/ \\
@@ -51,14 +50,21 @@ class CheckScriptTest {
                 """);
     }
 
+    private void copy(String... files) throws IOException {
+        for (String file : files) {
+            Files.createDirectories(home.resolve(file).getParent());
+            Files.copy(ROOT.resolve(file), home.resolve(file), StandardCopyOption.COPY_ATTRIBUTES);
+        }
+    }
+
     @Test
     void passing_run_prints_a_line_for_each_module_and_the_summary() throws Exception {
-        writeMaven(0, "[INFO] Building Nightjar core 1.0 [1/2]\n[INFO] noise", """
+        writeMaven(0, "[INFO] Building Nightjar MVCC 1.0 [1/2]\n[INFO] noise", """
                 <testcase classname="a.SomeTest" name="passes"><system-out>a log line</system-out></testcase>
                 <testcase classname="a.SomeTest" name="aborts"><skipped/></testcase>""");
 
         assertThat(run(0, "./check")).matches("""
-                 +\\d+:\\d\\d +\\[1/2] Nightjar core
+                 +\\d+:\\d\\d +\\[1/2] Nightjar MVCC
                 The quick tier took \\d+:\\d\\d; its budget is 5:00.
                 1 passed, 0 failed, 1 skipped
                 """);
@@ -187,6 +193,47 @@ class CheckScriptTest {
         Files.writeString(home.resolve("NewTest.java"), "@Tag(\"three\")");
         assertThat(run(1, "./check", "--changed", "HEAD~")).startsWith("Suites: one three\n");
         assertThat(run(2, "./check", "--changed", "typo")).contains("no Git revision typo");
+    }
+
+    @Test
+    void real_maven_tests_the_changed_modules_and_their_dependents_despite_a_failure() throws Exception {
+        copy("mvnw", ".mvn/wrapper/maven-wrapper.properties", ".gitignore", "build-support/PipelinedBuilder.java");
+        Files.delete(home.resolve("target/pipeline/PipelinedBuilder.class"));
+        Files.writeString(
+                home.resolve("pom.xml"),
+                Files.readString(ROOT.resolve("pom.xml"))
+                        .replaceFirst(
+                                "(?s)<module>.*</module>",
+                                "<module>server/mvcc</module><module>server/watch</module><module>server/state</module>"));
+        writeModule("mvcc", "org.jspecify", "jspecify", true);
+        writeModule("watch", "dev.nightjar", "nightjar-mvcc", true);
+        writeModule("state", "dev.nightjar", "nightjar-watch", true);
+        commit();
+        assertThat(run(0, "./check", "--affected")).isEqualTo("Nothing has changed since HEAD.\n");
+
+        writeModule("watch", "dev.nightjar", "nightjar-mvcc", false);
+        assertThat(run(1, "./check", "--affected"))
+                .contains("Maven failed", "FAILED watch.SomeTest", "state.SomeTest")
+                .endsWith("1 passed, 1 failed, 0 skipped\n");
+
+        Files.writeString(home.resolve("build-support/new"), "");
+        commit();
+        assertThat(run(1, "./check", "--affected", "HEAD~")).endsWith("2 passed, 1 failed, 0 skipped\n");
+    }
+
+    /** Writes a module with one dependency and one test. */
+    private void writeModule(String name, String group, String artifact, boolean passes) throws IOException {
+        Path module = home.resolve("server").resolve(name);
+        Files.writeString(
+                Files.createDirectories(module.resolve("src/test/java/" + name)).resolve("SomeTest.java"),
+                "package %s; class SomeTest { @org.junit.jupiter.api.Test void test() { assert %s; } }"
+                        .formatted(name, passes));
+        String pom = Files.readString(ROOT.resolve("server/" + name + "/pom.xml"));
+        Files.writeString(
+                module.resolve("pom.xml"),
+                pom.substring(0, pom.indexOf("<dependencies>")) + """
+                <dependencies><dependency><groupId>%s</groupId><artifactId>%s</artifactId></dependency></dependencies>
+                </project>""".formatted(group, artifact));
     }
 
     @Test

@@ -19,6 +19,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -164,6 +165,7 @@ class MainTest {
     }
 
     @Test
+    @Tag("full")
     void log_output_can_be_a_file() throws Exception {
         Path file = directory.resolve("log");
         Process process = start(List.of("--election-timeout=1", "--log-outputs=" + file));

@@ -13,11 +13,13 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Checks that a plaintext server loads no TLS classes, which would slow its startup. */
+@Tag("full")
 final class PlaintextStartTest {
     private static final Pattern OF_TLS = Pattern.compile(
             "io\\.netty\\.(?:handler\\.ssl|internal\\.tcnative)|sun\\.security\\.ssl|server\\.security\\.tls");

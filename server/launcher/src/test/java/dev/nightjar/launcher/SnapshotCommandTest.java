@@ -35,10 +35,12 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests {@code nightjar snapshot} with valid, corrupt and unrelated files. */
+@Tag("full")
 class SnapshotCommandTest {
 
     @TempDir

@@ -69,6 +69,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Calls a real server and reads its audit log. */
 @Timeout(300)
+@Tag("full")
 final class AuditedServerTest {
     private static final String SECRET = "s3cret";
 
@@ -403,7 +404,6 @@ final class AuditedServerTest {
     }
 
     @Test
-    @Tag("full")
     void automatic_actions_are_recorded_without_a_user() throws Exception {
         var flags = Map.of(
                 "auto-compaction-retention", "200ms", "quota-backend-bytes", "1000000", "auto-disarm-nospace", "true");

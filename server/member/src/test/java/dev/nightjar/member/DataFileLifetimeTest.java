@@ -61,6 +61,7 @@ import org.slf4j.LoggerFactory;
 
 /** Verifies that a running server releases deleted files, and a stopped server all files. */
 @Timeout(180)
+@Tag("full")
 final class DataFileLifetimeTest {
     private static final Logger LOG = LoggerFactory.getLogger(DataFileLifetimeTest.class);
     private static final ByteString ALL = ByteString.copyFrom(new byte[] {0});
@@ -195,7 +196,6 @@ final class DataFileLifetimeTest {
     }
 
     @Test
-    @Tag("full")
     void stalled_clients_release_deleted_files_when_they_disconnect() throws IOException, InterruptedException {
         defragmentUnderStalledClients();
         channel.shutdownNow();

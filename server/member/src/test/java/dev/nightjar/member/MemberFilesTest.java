@@ -26,6 +26,7 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -34,6 +35,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Verifies that the Raft log, the store and the snapshots are tied to one data directory, wherever they are stored. */
 @Timeout(300)
+@Tag("full")
 final class MemberFilesTest {
     @TempDir
     Path directory;

@@ -35,6 +35,7 @@ import java.util.List;
 import java.util.Map;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -162,6 +163,7 @@ final class StandbyTest {
     }
 
     @Test
+    @Tag("full")
     void waits_at_its_quota_until_the_source_has_compacted() throws Exception {
         Server source = start("source");
         Server standby = start("standby", "standby-of=" + source.url(), "quota-backend-bytes=" + (2 << 20));

@@ -21,6 +21,7 @@ import java.util.Objects;
 import java.util.function.IntFunction;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -60,6 +61,7 @@ class LogScanTest {
 
     @ParameterizedTest
     @CsvSource({"1, 1", "60000, 1", "60000, 60000"})
+    @Tag("full")
     void page_costs_less_than_a_visit_of_the_whole_history(int keys, int changesPerRevision) {
         int changes = 60_000;
         write(changes, changesPerRevision, i -> "%06d".formatted(i % keys));

@@ -184,6 +184,7 @@ class RangeCursorTest {
     }
 
     @Test
+    @Tag("full")
     void concurrent_compaction_and_merges_do_not_change_the_result() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             fill(store);

@@ -36,11 +36,13 @@ import java.util.SequencedSet;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Counts the bytes that background jobs read from a store that is several times as large as the page cache. */
+@Tag("full")
 class ReadAmplificationTest {
     private static final int STORE_BYTES = 12 << 20;
     private static final int CACHE_BYTES = 3 << 20;

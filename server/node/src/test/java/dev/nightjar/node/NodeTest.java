@@ -188,10 +188,8 @@ final class NodeTest {
                         + " ends at entry \\d+, but the store in "
                         + Pattern.quote(data.resolve("member/store").toString()) + " has applied entry " + applied
                         + "\\..*member remove.*");
-        assertThat(contents(wal)).usingRecursiveComparison().isEqualTo(older);
-        assertThat(contents(data.resolve("member/snap")))
-                .usingRecursiveComparison()
-                .isEqualTo(vote);
+        assertThat(contents(wal)).containsExactlyEntriesOf(older);
+        assertThat(contents(data.resolve("member/snap"))).containsExactlyEntriesOf(vote);
 
         replace(wal, newer);
         start(1 << 30).close();

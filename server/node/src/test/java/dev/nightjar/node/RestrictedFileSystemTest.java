@@ -35,6 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** A cluster on volumes that allow less than POSIX does. */
 @Timeout(300)
 @Tag("platform")
+@Tag("full")
 final class RestrictedFileSystemTest {
     /** Refuses hard links, as SMB does. */
     private static final MemberDisk NO_LINKS =

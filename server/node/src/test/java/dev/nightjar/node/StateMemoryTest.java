@@ -27,10 +27,12 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A cluster whose key index grows towards the memory limit of one follower. */
+@Tag("full")
 class StateMemoryTest {
     private final ThreeNodeCluster cluster;
     private final MemberId leader;

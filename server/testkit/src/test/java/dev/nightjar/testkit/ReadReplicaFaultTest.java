@@ -36,6 +36,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** A read replica survives the faults of the voters, and its own faults do not affect them. */
 @Timeout(180)
+@Tag("full")
 final class ReadReplicaFaultTest {
     private static final int VALUE_BYTES = 1 << 20;
 
@@ -67,7 +68,6 @@ final class ReadReplicaFaultTest {
     }
 
     @Test
-    @Tag("full")
     void replica_follows_leader_changes_catches_up_by_snapshot_and_is_removed() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(ClusterSettings.of(3).with("snapshot-count", "10"))) {
             LocalMember replica = addReplica(cluster);
@@ -94,7 +94,6 @@ final class ReadReplicaFaultTest {
     }
 
     @Test
-    @Tag("full")
     void isolated_replica_fails_health_checks_reads_and_leader_bound_streams_and_then_recovers()
             throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(1)) {
@@ -172,7 +171,6 @@ final class ReadReplicaFaultTest {
     }
 
     @Test
-    @Tag("full")
     void replica_with_a_full_disk_takes_only_itself_out_of_service() throws StartupException {
         try (LocalCluster cluster = LocalCluster.start(1)) {
             LocalMember replica = addReplica(cluster);

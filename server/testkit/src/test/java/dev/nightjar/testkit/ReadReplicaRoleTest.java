@@ -21,6 +21,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** How {@code --read-replica} combines with the role that the cluster has recorded. */
 @Timeout(120)
+@Tag("full")
 final class ReadReplicaRoleTest {
     private static final Map<String, String> REPLICA = Map.of("read-replica", "true");
     private static final String NOT_PROMOTABLE = "a read replica cannot be promoted";
@@ -103,7 +104,6 @@ final class ReadReplicaRoleTest {
     }
 
     @Test
-    @Tag("full")
     void promotion_and_conversion_never_both_succeed() throws Exception {
         try (LocalCluster cluster = LocalCluster.start(1);
                 ExecutorService thread = Executors.newSingleThreadExecutor()) {

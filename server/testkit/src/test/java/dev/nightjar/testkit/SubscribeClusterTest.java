@@ -32,6 +32,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Subscriptions on a follower of a three-member cluster.  */
 @Timeout(300)
+@Tag("full")
 final class SubscribeClusterTest {
     private LocalCluster cluster;
     private LocalMember follower;
@@ -85,7 +86,6 @@ final class SubscribeClusterTest {
     }
 
     @Test
-    @Tag("full")
     void a_partition_ends_streams_that_require_a_leader_and_the_others_catch_up() {
         Iterator<SubscribeResponse> plain = subscribe(channel, "");
         plain.next();

@@ -35,6 +35,7 @@ import java.util.Base64;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -43,6 +44,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Peers that are missing from a member's view of the cluster: outsiders, and members that were added meanwhile. */
 @Timeout(120)
+@Tag("full")
 final class UnknownPeerTest {
     private static final long OUTSIDER = 0xbad;
 

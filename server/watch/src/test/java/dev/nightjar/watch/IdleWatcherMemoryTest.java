@@ -14,9 +14,11 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Measures the heap that idle watchers retain. */
+@Tag("full")
 class IdleWatcherMemoryTest {
     private static final int STREAMS = 100;
     private static final int WATCHERS_PER_STREAM = 1000;

@@ -19,7 +19,8 @@ class WatchModelTest {
     @Test
     @Timeout(value = 1, unit = TimeUnit.HOURS) // the number of seeds is configurable
     void guarantees_hold_under_random_load() {
-        long[] seeds = Seeds.some(Integer.getInteger("nightjar.seeds", 200));
+        long[] seeds =
+                Seeds.some(Integer.getInteger("nightjar.seeds", Boolean.getBoolean("nightjar.quick") ? 40 : 200));
         ModelRun.Coverage all = new ModelRun.Coverage(0, 0, 0, 0, 0, 0, 0, 0, 0, 0);
         for (long seed : seeds) {
             all = all.plus(run(seed));

@@ -71,6 +71,7 @@ class TlsTest {
     }
 
     @Test
+    @Tag("full")
     void tls_can_be_required_without_other_flags_and_debug_shows_why_it_fails() {
         assertThat(get(authority(), "--insecure-transport=false", "--debug", "--command-timeout=5s"))
                 .isNotZero();

@@ -20,6 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests interactive watches and resumption after a server failure. */
@@ -65,6 +66,7 @@ class WatchInteractiveTest {
     }
 
     @Test
+    @Tag("full")
     void unreachable_server_is_reported_and_the_watch_waits() throws Exception {
         CompletableFuture<Integer> exit = ctl.start(input, "--endpoints", "127.0.0.1:1", "watch", "-i");
         type("watch a");

@@ -33,7 +33,8 @@ class ClientSimulationTest {
     private final Map<String, Future<?>> writes = new LinkedHashMap<>();
 
     static LongStream seeds() {
-        return LongStream.iterate(SEED, seed -> seed + 1).limit(Integer.getInteger("nightjar.seeds", 10));
+        return LongStream.iterate(SEED, seed -> seed + 1)
+                .limit(Integer.getInteger("nightjar.seeds", Boolean.getBoolean("nightjar.quick") ? 2 : 10));
     }
 
     @ParameterizedTest(name = "seed {0}")

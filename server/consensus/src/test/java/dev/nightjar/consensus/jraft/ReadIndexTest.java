@@ -29,7 +29,7 @@ class ReadIndexTest {
     @Test
     void no_simulated_read_is_stale_and_all_members_serve_again_after_the_faults() {
         long first = Long.getLong("nightjar.seed", 0);
-        int seeds = Integer.getInteger("nightjar.seeds", DEFAULT_SEEDS);
+        int seeds = Integer.getInteger("nightjar.seeds", Boolean.getBoolean("nightjar.quick") ? 200 : DEFAULT_SEEDS);
         long served = 0;
         for (long seed = first; seed < first + seeds; seed++) {
             ReadIndexSimulation simulation = new ReadIndexSimulation(seed, Mutation.NONE);

@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -130,6 +131,7 @@ final class JoinClusterTest {
     }
 
     @Test
+    @Tag("full")
     void restarted_member_waits_for_the_membership_from_a_distant_peer() throws Exception {
         Path data = Files.createDirectories(directory.resolve("data/member"));
         Files.writeString(data.resolve("format"), "nightjar 1\ncluster ac302df1356ac949\nmember f91ef58b1bd8aa7\n");

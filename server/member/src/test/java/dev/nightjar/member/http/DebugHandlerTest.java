@@ -19,6 +19,7 @@ import java.util.stream.Collectors;
 import jdk.jfr.Configuration;
 import jdk.jfr.Recording;
 import jdk.jfr.consumer.RecordingFile;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -74,6 +75,7 @@ class DebugHandlerTest {
     }
 
     @Test
+    @Tag("full")
     void recording_is_exclusive_and_contains_no_secrets() throws Exception {
         HttpHandler handler = handler(true);
         CompletableFuture<byte[]> file = new CompletableFuture<>();

@@ -43,6 +43,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests the peer TLS flags on real connections. */
 @Timeout(120)
+@Tag("full")
 class PeerTlsTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
@@ -266,7 +267,6 @@ class PeerTlsTest {
         "rsa2048, keyEncipherment, TLS1.3",
         "ecp256, keyAgreement, TLS1.3"
     })
-    @Tag("full")
     void peer_with_a_certificate_that_boringssl_rejects_works_beside_one_that_selects_the_jdk(
             Algorithm key, KeyUsage usage, String version) throws Exception {
         X509Bundle authority = Certificates.authority("ca");

@@ -149,7 +149,7 @@ public final class Certificates {
         trusted.setCertificateEntry("authority", authority);
         TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
         trust.init(trusted);
-        KeyStore keyStore = KeyStore.getInstance("PKCS12");
+        KeyStore keyStore = KeyStore.getInstance("JKS"); // PKCS12 derives a key in 10,000 rounds
         keyStore.load(null, null);
         if (client != null) {
             keyStore.setKeyEntry("client", client.getKeyPair().getPrivate(), PASSWORD, client.getCertificatePath());

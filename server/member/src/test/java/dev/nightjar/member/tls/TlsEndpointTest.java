@@ -74,6 +74,7 @@ import org.slf4j.event.KeyValuePair;
 
 /** Tests TLS handshakes over real sockets. The test server responds with the client's common name. */
 @Timeout(120)
+@Tag("full")
 final class TlsEndpointTest {
     private static final Logger LOG = (Logger) LoggerFactory.getLogger(TlsEndpoint.class);
 
@@ -308,7 +309,6 @@ final class TlsEndpointTest {
     @ParameterizedTest
     @MethodSource("unsupportedCertificates")
     @EnabledOnOs(OS.LINUX)
-    @Tag("full")
     void listener_logs_the_flag_that_makes_it_accept_a_certificate(String kind, String version) throws Exception {
         flags.put("trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
         serve();
@@ -328,7 +328,6 @@ final class TlsEndpointTest {
     @ParameterizedTest
     @MethodSource("unsupportedCertificates")
     @EnabledOnOs(OS.LINUX)
-    @Tag("full")
     void dialer_logs_the_flag_that_makes_it_accept_a_certificate(String kind, String version) throws Exception {
         flags.put("peer-trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
         flags.put("tls-max-version", "TLS" + version);
@@ -703,7 +702,6 @@ final class TlsEndpointTest {
     }
 
     @Test
-    @Tag("full")
     void rsa_key_must_match_the_certificate_and_be_intact() throws Exception {
         X509Bundle certificate = Certificates.serverBuilder().rsa2048().buildIssuedBy(authority);
         writeCertificate(certificate);

@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a revision costs, and that a compaction gives the memory back. */
-@Tag("full")
+@Tag("memory")
 class IndexMemoryTest {
     private final Random random = new Random(1);
     private final KeyIndex index = new KeyIndex();

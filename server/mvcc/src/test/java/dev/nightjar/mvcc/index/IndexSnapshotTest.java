@@ -196,6 +196,7 @@ class IndexSnapshotTest {
     }
 
     @Test
+    @Tag("full")
     void history_that_grows_during_a_snapshot_is_saved_as_of_its_page() throws IOException {
         int changes = 300_000;
         try (KeyIndex index = new KeyIndex();
@@ -329,6 +330,7 @@ class IndexSnapshotTest {
     }
 
     @Test
+    @Tag("full")
     void page_splits_during_a_snapshot_lose_no_keys() throws IOException {
         int keys = 60_000;
         int added = 0;

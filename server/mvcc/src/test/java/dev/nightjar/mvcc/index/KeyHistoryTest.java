@@ -15,6 +15,7 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.concurrent.locks.ReentrantLock;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -32,6 +33,7 @@ class KeyHistoryTest {
 
     @ParameterizedTest
     @CsvSource({"300, 20", "20, 2000", "1, 40000"})
+    @Tag("full")
     void lists_match_a_model(int count, int operationsPerDrop) {
         List<Model> lists = new ArrayList<>();
         for (int i = 0; i < count; i++) {

@@ -21,6 +21,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -90,6 +91,7 @@ class HashExchangeTest {
     }
 
     @Test
+    @Tag("full")
     void hashes_match_under_concurrent_writes_and_compactions() throws Exception {
         try (ThreeNodeCluster cluster = ThreeNodeCluster.withStableLeader(directory)) {
             List<HashExchange> exchanges = exchanges(cluster);

@@ -65,7 +65,9 @@ public final class TestPeers implements AddressBook, AutoCloseable {
 
     /** Starts a plaintext member of any cluster. */
     Peer start(long cluster, long id) throws Exception {
- return start(cluster, new MemberId(id), null, () -> { throw new IllegalStateException("no TLS"); });
+        return start(cluster, new MemberId(id), null, () -> {
+            throw new IllegalStateException("no TLS");
+        });
     }
 
     /**

@@ -41,9 +41,11 @@ import java.util.function.IntFunction;
 import java.util.function.ToLongFunction;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("full")
 final class UsageServerTest {
     /** Too many for a few slices, on any machine. */
     private static final int MANY_KEYS = 100_000;

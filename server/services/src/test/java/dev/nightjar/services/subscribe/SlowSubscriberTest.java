@@ -28,6 +28,7 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -36,6 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Subscribers that read more slowly than the store is written and compacted. */
 @Timeout(300)
+@Tag("full")
 final class SlowSubscriberTest {
     /** Never gives up a pin during a test. */
     private static final MinReadRate PATIENT = new MinReadRate(TimeUnit.HOURS.toNanos(1), 1);

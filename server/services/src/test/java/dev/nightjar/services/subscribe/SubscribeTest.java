@@ -353,6 +353,7 @@ final class SubscribeTest {
     }
 
     @Test
+    @Tag("full")
     void a_burst_of_subscribers_succeeds_until_memory_is_full() throws Exception {
         member.put("a", "1");
         List<TestSubscription> subscriptions = Stream.generate(() -> member.subscribe(prefixes("a")))

@@ -22,6 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
+@Tag("full")
 class JwtKeysTest {
     private static byte[] pem(String label, byte[] content) {
         return KeyFiles.pem(label, content).getBytes(ISO_8859_1);
@@ -41,7 +42,6 @@ class JwtKeysTest {
 
     @ParameterizedTest
     @EnumSource(names = {"RSA", "P256", "P384", "P521"})
-    @Tag("full")
     void pkcs1_and_sec1_private_keys_are_parsed(KeyType keyType) throws GeneralSecurityException {
         KeyPair pair = KeyFiles.pair(keyType);
         byte[] inner = KeyFiles.inner(pair.getPrivate().getEncoded());

@@ -48,6 +48,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("full")
 final class DeferredResponseTest {
     /** More keys than a cursor caches addresses for. */
     private static final int KEY_COUNT = RangeCursor.MAX_BUFFERED_KEYS + 500;
@@ -195,7 +196,6 @@ final class DeferredResponseTest {
     }
 
     @Test
-    @Tag("full")
     void deferred_ranges_see_only_the_preceding_writes() {
         RequestOp delete = deleteOp(key(100), key(200));
         Result result = run(txn(

@@ -112,6 +112,7 @@ class DatabaseTest {
 
     @ParameterizedTest
     @ValueSource(ints = {100, 700, 1500, 4096, 10_000, 100_000})
+    @Tag("full")
     void pages_are_well_filled_for_any_value_size(int valueBytes) {
         List<Pair> pairs = IntStream.range(0, 2000)
                 .mapToObj(i -> Pair.of(ByteBuffer.allocate(4).putInt(i).array(), new byte[valueBytes]))

@@ -40,6 +40,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests plain HTTP requests over HTTP/1.1 and HTTP/2. */
@@ -397,6 +398,7 @@ class HttpExchangeTest {
     }
 
     @Test
+    @Tag("full")
     void header_timeout_closes_incomplete_requests_but_not_idle_connections() throws Exception {
         try (var other = TestServer.open(
                         Tunings.headerTimeout(Duration.ofSeconds(4)), builder -> builder.http(this::handle));

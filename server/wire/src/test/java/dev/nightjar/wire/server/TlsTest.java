@@ -540,6 +540,7 @@ class TlsTest {
     }
 
     @Test
+    @Tag("full")
     void handshake_timeout_spares_connections_that_may_be_plaintext() throws Exception {
         var tuning = Tunings.handshakeTimeout(Duration.ofSeconds(3));
         try (var port = TestServer.open(Encryption.OPTIONAL, () -> serverContext(), builder -> builder.tuning(tuning));

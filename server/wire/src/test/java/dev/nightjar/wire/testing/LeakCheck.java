@@ -23,7 +23,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class LeakCheck implements BeforeAllCallback, AfterAllCallback {
 
-    private static final int COLLECTIONS = 3;
+    /** With a single collection, a leak may be reported only for the next class. */
+    private static final int COLLECTIONS = Boolean.getBoolean("nightjar.quick") ? 1 : 3;
 
     /**
      * grpc-java's client leaks received data when a call is canceled with unread messages (see grpc/grpc-java#12355). Only

@@ -16,8 +16,8 @@ import dev.nightjar.backup.Restore;
 import dev.nightjar.backup.RestoreTarget;
 import dev.nightjar.backup.ScratchStore;
 import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.RangeQuery;
+import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.proto.authpb.Role;
 import dev.nightjar.proto.authpb.User;
 import dev.nightjar.proto.mvccpb.KeyValue;
@@ -78,7 +78,7 @@ final class RestoreChecker implements Restore.Listener {
                 !model.isCertain(target) || restore.plan().base().upload().revision() == target.revision();
         try (ScratchStore restored = restore.run(0, source -> ScratchStore.restore(scratchDirectory, source, 0))
                 .written()) {
-            MvccStore store = restored.store();
+            StoreReader store = restored.store();
             assertThat(store.publishedRevision()).as("revision of %s", target).isEqualTo(model.revisionAt(target));
             Map<String, String> expected = model.stateAt(target);
             Map<String, String> actual = keys(store, restored.registries());
@@ -96,7 +96,7 @@ final class RestoreChecker implements Restore.Listener {
         return new Restore(archive, branch, target, this);
     }
 
-    private static Map<String, String> keys(MvccStore store, Registries registries) {
+    private static Map<String, String> keys(StoreReader store, Registries registries) {
         Map<String, String> keys = new TreeMap<>();
         byte[] zero = ApiClient.ZERO.toByteArray();
         for (var view : store.range(RangeQuery.range(zero, zero)).kvs()) {
@@ -134,7 +134,7 @@ final class RestoreChecker implements Restore.Listener {
     }
 
     /** Compares the changes, times and authors of all revisions that are not compacted. */
-    private void checkHistory(MvccStore store, RestoreTarget target) {
+    private void checkHistory(StoreReader store, RestoreTarget target) {
         long first = Math.max(2, store.compactedRevision() + 1);
         Map<Long, BackupModel.Revision> history = new HashMap<>();
         var _ = store.changes().scan(first, store.publishedRevision(), change -> {

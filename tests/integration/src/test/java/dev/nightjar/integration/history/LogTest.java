@@ -295,6 +295,7 @@ class LogTest {
     }
 
     @Test
+    @Tag("operations")
     void etcd_keeps_no_times() {
         try (ServerUnderTest etcd = ServerKind.ETCD.newServer(directory.resolve("etcd"), FLAGS)) {
             etcd.start();

@@ -16,6 +16,7 @@ import java.io.InputStream;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -54,6 +55,7 @@ class UsageTest {
     }
 
     @Test
+    @Tag("operations")
     void usage_says_that_etcd_lacks_it(@TempDir Path directory) {
         try (ServerUnderTest server = ServerKind.ETCD.newServer(directory, List.of())) {
             server.start();

@@ -17,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Runs etcdctl 3.7.3 and checks its output. */
 @OnEveryServer
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
+@Tag("ecosystem")
 class EtcdctlTest {
     @RegisterExtension
     final FreshServer fresh;

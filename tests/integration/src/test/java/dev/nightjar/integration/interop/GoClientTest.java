@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** Runs clientv3, the official Go client that Kubernetes uses. */
 @OnEverySecurityMode
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
+@Tag("ecosystem")
 class GoClientTest {
     @RegisterExtension
     final FreshServer fresh;

@@ -34,15 +34,17 @@ import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Architecture rules: dependencies between modules, on libraries and between packages, and restricted APIs. */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS) // static fields would slow down every later leak check in this JVM
 class LayeringTest {
     private static final String ROOT = "dev.nightjar.";
 
-    private static final Pattern STORE_CLASS = Pattern.compile(".*/dev/nightjar/(recipes/)?[^/]+\\.class");
+    private static final Pattern API_CLASS = Pattern.compile(".*/dev/nightjar/(recipes/)?[^/]+\\.class");
 
     private static final int MAX_TYPES_PER_PACKAGE = 80;
 
@@ -71,19 +73,19 @@ class LayeringTest {
             Map.entry("testkit", List.of("member")),
             Map.entry("embedded", List.of("member")));
 
-    private static final JavaClasses ALL = new ClassFileImporter()
+    private final JavaClasses all = new ClassFileImporter()
             .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
             .withImportOption(location -> !location.contains("-tests.jar"))
             .importPackages(modules().stream().map(ROOT::concat).toList());
 
-    private static final JavaClasses STORE = new ClassFileImporter()
+    private final JavaClasses api = new ClassFileImporter()
             .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
-            .withImportOption(location -> location.matches(STORE_CLASS))
+            .withImportOption(location -> location.matches(API_CLASS))
             .importPackages("dev.nightjar");
 
     @Test
     void every_module_is_on_the_class_path() {
-        Set<String> modules = ALL.stream()
+        Set<String> modules = all.stream()
                 .map(type -> type.getPackageName().substring(ROOT.length()).split("\\.", 2)[0])
                 .collect(Collectors.toCollection(TreeSet::new));
         assertThat(modules).containsExactlyInAnyOrderElementsOf(modules());
@@ -114,7 +116,7 @@ class LayeringTest {
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage(packages(forbidden))
-                .check(ALL);
+                .check(all);
     }
 
     @Test
@@ -125,7 +127,7 @@ class LayeringTest {
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage(packages("clientcore"))
-                .check(ALL);
+                .check(all);
     }
 
     @ParameterizedTest
@@ -147,7 +149,7 @@ class LayeringTest {
                 .should()
                 .onlyDependOnClassesThat()
                 .resideInAnyPackage(allowed)
-                .check(ALL);
+                .check(all);
     }
 
     /** The recipes are in another package than the API, so the compiler limits them to its public part. */
@@ -157,7 +159,7 @@ class LayeringTest {
                 .should()
                 .onlyDependOnClassesThat()
                 .resideInAnyPackage("dev.nightjar", "dev.nightjar.recipes", "java..", "org.slf4j", "..annotations..")
-                .check(STORE);
+                .check(api);
     }
 
     @Test
@@ -169,8 +171,8 @@ class LayeringTest {
                 .doNotHaveSimpleName("SystemScheduler")
                 .should()
                 .accessTargetWhere(describe("is the system clock", LayeringTest::isSystemClock));
-        rule.check(ALL);
-        rule.check(STORE);
+        rule.check(all);
+        rule.check(api);
     }
 
     private static boolean isSystemClock(JavaAccess<?> access) {
@@ -186,7 +188,7 @@ class LayeringTest {
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage("com.alipay..")
-                .check(ALL);
+                .check(all);
     }
 
     /** The embedded jar leaves these classes out. */
@@ -198,7 +200,7 @@ class LayeringTest {
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage("software.amazon..")
-                .check(ALL);
+                .check(all);
     }
 
     /** Each row lists a module, one of its packages, and the allowed dependencies within that module. */
@@ -249,7 +251,7 @@ class LayeringTest {
                 .resideInAPackage(packagePattern(name))
                 .should()
                 .dependOnClassesThat(resideInAPackage(ROOT + module + "..").and(resideOutsideOfPackages(allowed)))
-                .check(ALL);
+                .check(all);
     }
 
     /** Matches a package with its sub-packages; the name of a module matches only its root package. */
@@ -263,12 +265,12 @@ class LayeringTest {
                 .matching(ROOT + "(**)")
                 .should()
                 .beFreeOfCycles()
-                .check(ALL);
+                .check(all);
     }
 
     @Test
     void packages_do_not_exceed_the_size_limit() {
-        Map<String, Long> typesPerPackage = ALL.stream()
+        Map<String, Long> typesPerPackage = all.stream()
                 .filter(type -> type.isTopLevelClass() && !type.getSimpleName().equals("package-info"))
                 .filter(type ->
                         !type.getPackageName().startsWith(ROOT + "proto.")) // generated from etcd's .proto files
@@ -288,7 +290,7 @@ class LayeringTest {
                 .should()
                 .dependOnClassesThat()
                 .haveNameMatching("dev\\.nightjar\\..*\\." + parts)
-                .check(ALL);
+                .check(all);
     }
 
     @Test
@@ -298,8 +300,8 @@ class LayeringTest {
                 .haveNameNotMatching(".*\\.(Node|ServerStartup|NightjarServer|ClientServices)(\\$.*)?")
                 .should()
                 .dependOnClassesThat()
-                .haveFullyQualifiedName(ALL.get("dev.nightjar.node.Node").getName())
-                .check(ALL);
+                .haveFullyQualifiedName(all.get("dev.nightjar.node.Node").getName())
+                .check(all);
     }
 
     @Test
@@ -311,7 +313,7 @@ class LayeringTest {
                 .dependOnClassesThat(resideInAnyPackage(packages("mvcc watch state node"))
                         .and(resideOutsideOfPackages(
                                 "dev.nightjar.state", "dev.nightjar.state.auth", "dev.nightjar.node.logging")))
-                .check(ALL);
+                .check(all);
     }
 
     @Test
@@ -322,7 +324,7 @@ class LayeringTest {
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage("picocli..", "dev.nightjar.cli..")
-                .check(ALL);
+                .check(all);
     }
 
     @Test
@@ -334,7 +336,7 @@ class LayeringTest {
                 .doNotHaveFullyQualifiedName("dev.nightjar.clientcore.Call") // a client has no budget
                 .should()
                 .accessTargetWhere(describe("is a memory limit", LayeringTest::isMemoryLimit))
-                .check(ALL);
+                .check(all);
     }
 
     private static boolean isMemoryLimit(JavaAccess<?> access) {
@@ -352,7 +354,7 @@ class LayeringTest {
                 .orShould()
                 .dependOnClassesThat()
                 .resideInAnyPackage("ch.qos.logback..", "sun.misc..")
-                .check(ALL);
+                .check(all);
     }
 
     private static boolean isProcessWide(JavaAccess<?> access) {
@@ -382,7 +384,7 @@ class LayeringTest {
                 .doNotHaveSimpleName("ProfileHandler")
                 .should()
                 .accessTargetWhere(describe("uses a JVM-wide scheduler", LayeringTest::needsJvmScheduler))
-                .check(ALL);
+                .check(all);
     }
 
     private static boolean needsJvmScheduler(JavaAccess<?> access) {
@@ -402,7 +404,7 @@ class LayeringTest {
                 .haveNameNotMatching(".*\\.(ProtoParser|PeerMessages)")
                 .should()
                 .accessTargetWhere(describe("parses protobuf", LayeringTest::parsesProtobuf))
-                .check(ALL);
+                .check(all);
     }
 
     private static boolean parsesProtobuf(JavaAccess<?> access) {
@@ -417,7 +419,7 @@ class LayeringTest {
                 .should()
                 .callMethodWhere(target(owner(equivalentTo(Files.class)))
                         .and(target(nameMatching("createFile|createDirector(y|ies)"))))
-                .check(ALL);
+                .check(all);
     }
 
     @Test
@@ -426,12 +428,12 @@ class LayeringTest {
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage("org.junit..", "org.assertj..", "com.tngtech.archunit..")
-                .check(ALL);
+                .check(all);
     }
 
     @Test
     void state_machine_uses_no_clock_randomness_environment_or_threads() {
-        determinismRule(packages("mvcc watch state")).check(ALL);
+        determinismRule(packages("mvcc watch state")).check(all);
     }
 
     @Test
@@ -453,7 +455,7 @@ class LayeringTest {
                 .should()
                 .dependOnClassesThat()
                 .areAssignableTo(StoreWriter.class)
-                .check(ALL);
+                .check(all);
     }
 
     @Test
@@ -464,7 +466,7 @@ class LayeringTest {
                         "dev.nightjar.state.apply..", "dev.nightjar.mvcc..", "dev.nightjar.state.snapshot..")
                 .should()
                 .callMethodWhere(StoreWrites.call(StoreWrites.KEYS))
-                .check(ALL);
+                .check(all);
     }
 
     @Test
@@ -479,12 +481,12 @@ class LayeringTest {
                         "dev.nightjar.state.cluster..")
                 .should()
                 .callMethodWhere(StoreWrites.call(StoreWrites.ROWS))
-                .check(ALL);
+                .check(all);
     }
 
     @Test
     void store_write_methods_named_in_the_rules_exist() {
-        assertThat(StoreWrites.missing(ALL))
+        assertThat(StoreWrites.missing(all))
                 .as("methods listed in StoreWrites that do not exist")
                 .isEmpty();
     }

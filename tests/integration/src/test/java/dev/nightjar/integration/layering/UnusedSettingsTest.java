@@ -15,9 +15,11 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Detects settings that are parsed from a flag but never used. */
+@Tag("full")
 class UnusedSettingsTest {
     private static final String CONFIG = "dev.nightjar.config.";
 

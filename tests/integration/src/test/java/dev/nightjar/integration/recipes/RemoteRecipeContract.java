@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -64,6 +65,7 @@ abstract class RemoteRecipeContract extends RecipeContract {
     }
 
     @Test
+    @Tag("java-client")
     void lock_and_etcdctl_lock_wait_for_each_other() throws Exception {
         Lock lock = lock(store);
         Ownership held = lock.lock();
@@ -81,6 +83,7 @@ abstract class RemoteRecipeContract extends RecipeContract {
     }
 
     @Test
+    @Tag("java-client")
     void election_and_etcdctl_elect_follow_each_other() throws Exception {
         LeaderElection election = new LeaderElection(store, "a", LONG_TTL);
         Leadership first = election.campaign("from-java");

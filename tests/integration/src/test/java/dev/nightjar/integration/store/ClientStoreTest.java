@@ -11,6 +11,7 @@ import org.junit.jupiter.api.Tag;
 @Tag("full")
 class ClientStoreTest {
     @Nested
+    @Tag("java-client")
     class Requests extends StoreContract {
         Requests() {
             super(Backend.Kind.CLIENT);
@@ -18,6 +19,7 @@ class ClientStoreTest {
     }
 
     @Nested
+    @Tag("java-client")
     class Watches extends WatchContract {
         Watches() {
             super(Backend.Kind.CLIENT);
@@ -25,6 +27,7 @@ class ClientStoreTest {
     }
 
     @Nested
+    @Tag("java-client")
     class Subscriptions extends SubscriptionContract {
         Subscriptions() {
             super(Backend.Kind.CLIENT);
@@ -32,6 +35,7 @@ class ClientStoreTest {
     }
 
     @Nested
+    @Tag("java-client")
     class Caches extends NightjarCacheContract {
         Caches() {
             super(Backend.Kind.CLIENT);

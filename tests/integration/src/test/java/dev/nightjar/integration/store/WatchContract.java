@@ -37,6 +37,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -228,6 +229,7 @@ abstract class WatchContract {
     }
 
     @Test
+    @Tag("full")
     void listener_may_close_the_server() throws Exception {
         CountDownLatch closed = new CountDownLatch(2);
         Phaser both = new Phaser(2);
