@@ -41,7 +41,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class JarContentsTest {
     private static final String INTERNAL = "dev/nightjar/internal/";
     private static final String CLIENT_INTERNAL = "dev/nightjar/client/internal/";
-    private static final Path STORE = jarOf(Nightjar.class);
+    private static final Path API = jarOf(Nightjar.class);
     private static final Path CLIENT = jarOf(NightjarClient.class);
     private static final Path EMBEDDED = jarOf(ServiceLoader.load(Nightjar.Provider.class)
             .findFirst()
@@ -59,7 +59,7 @@ class JarContentsTest {
 
     @BeforeAll
     static void readClasses() throws IOException {
-        for (Path jar : List.of(STORE, CLIENT, EMBEDDED, JUNIT)) {
+        for (Path jar : List.of(API, CLIENT, EMBEDDED, JUNIT)) {
             try (ZipFile zip = new ZipFile(jar.toFile())) {
                 for (ZipEntry entry : Collections.list(zip.entries())) {
                     if (entry.getName().endsWith(".class")) {
@@ -90,9 +90,9 @@ class JarContentsTest {
     }
 
     @Test
-    void store_jar_bundles_nothing() throws IOException {
-        assertThat(files(STORE))
-                .filteredOn(name -> !name.matches("dev/nightjar/(recipes/|internal/log/)?[^/]*\\.class"))
+    void api_jar_bundles_nothing() throws IOException {
+        assertThat(files(API))
+                .filteredOn(name -> !name.matches("dev/nightjar/(recipes/|internal/logging/)?[^/]*\\.class"))
                 .containsExactlyInAnyOrder("META-INF/MANIFEST.MF", "META-INF/LICENSE");
     }
 
@@ -195,10 +195,9 @@ class JarContentsTest {
                 .map(found -> prefix + found.group(1).replace('.', '/') + "/")
                 .toList();
         assertThat(CLASSES.keySet())
-                .filteredOn(
-                        name -> name.matches(
-                                prefix
-                                        + "(?!api|rpc|common|wire|consensus|core|backup|standby|gateway|server|embedded|log|testkit).*"))
+                .filteredOn(name -> name.matches(
+                        prefix + "(?!proto|base|fs|clientcore|wire|consensus|mvcc|watch|state|backup|standby"
+                                + "|gateway|config|node|services|member|embedded|logging|testkit).*"))
                 .isNotEmpty()
                 .filteredOn(name -> named.stream().noneMatch(name::startsWith))
                 .isEmpty();
@@ -241,7 +240,7 @@ class JarContentsTest {
     /** Deriving a module also checks that each service provider is in the jar. */
     @Test
     void jars_are_automatic_modules_that_share_no_package() throws IOException {
-        var modules = ModuleFinder.of(STORE, CLIENT, EMBEDDED, JUNIT).findAll();
+        var modules = ModuleFinder.of(API, CLIENT, EMBEDDED, JUNIT).findAll();
 
         assertThat(modules)
                 .extracting(module -> module.descriptor().name())

@@ -158,7 +158,7 @@ final class AdminEndpointTest {
     }
 
     @Test
-    @Tag("full")
+    @Tag("memory")
     void listing_of_long_keys_fits_the_default_message_size_of_grpc() throws Exception {
         int count = 5000;
         ByteString key = ByteString.copyFromUtf8("k".repeat(600));

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs {@link HostApplication} in a JVM without any of the launcher's flags. */
-@Tag("full")
+@Tag("packaging")
 class EmbeddedServerTest {
     @TempDir
     Path directory;

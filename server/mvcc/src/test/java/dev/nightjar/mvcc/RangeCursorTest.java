@@ -48,9 +48,19 @@ class RangeCursorTest {
     @Test
     @Tag("full")
     void cursor_applies_filter_sort_and_limit() throws IOException {
+        checkRandomQueries(60);
+    }
+
+    @Test
+    @Tag("fuzz")
+    void cursor_applies_filter_sort_and_limit_to_many_queries() throws IOException {
+        checkRandomQueries(300);
+    }
+
+    private void checkRandomQueries(int queries) throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             fill(store);
-            for (int i = 0; i < 300; i++) {
+            for (int i = 0; i < queries; i++) {
                 RangeQuery query = randomQuery(store);
                 try {
                     assertSame(store, query);

@@ -74,7 +74,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * never be served. All calls share one connection, and therefore one event loop. No two tests write the same cold key.
  */
 @Timeout(120)
-@Tag("full")
+@Tag("faults")
 final class ColdReadTest {
     private static final int TIMEOUT_SECONDS = 30;
     private static final int COLD_KEYS = 4000;

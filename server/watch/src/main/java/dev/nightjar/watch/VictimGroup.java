@@ -4,7 +4,7 @@
  */
 package dev.nightjar.watch;
 
-import dev.nightjar.watch.history.WatchHistory;
+import dev.nightjar.watch.source.WatchHistory;
 import dev.nightjar.watch.stats.WatchStats.StalledStream;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;

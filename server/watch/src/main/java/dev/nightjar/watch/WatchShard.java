@@ -6,8 +6,8 @@ package dev.nightjar.watch;
 
 import dev.nightjar.mvcc.ChangeHistory;
 import dev.nightjar.mvcc.Retention;
-import dev.nightjar.watch.history.WatchHistory;
 import dev.nightjar.watch.model.WatchLimits;
+import dev.nightjar.watch.source.WatchHistory;
 import dev.nightjar.watch.stats.WatchStats;
 import java.lang.invoke.VarHandle;
 import java.util.concurrent.CompletableFuture;

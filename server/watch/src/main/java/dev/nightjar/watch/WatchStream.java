@@ -5,9 +5,9 @@
 package dev.nightjar.watch;
 
 import dev.nightjar.mvcc.Retention;
-import dev.nightjar.watch.history.WatchHistory;
 import dev.nightjar.watch.model.WatchCreate;
 import dev.nightjar.watch.model.WatcherState;
+import dev.nightjar.watch.source.WatchHistory;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 

@@ -6,9 +6,9 @@ package dev.nightjar.watch;
 
 import dev.nightjar.mvcc.Change;
 import dev.nightjar.mvcc.ChangeSource;
-import dev.nightjar.watch.history.EventHistory;
-import dev.nightjar.watch.history.WatchHistory;
 import dev.nightjar.watch.model.WatchLimits;
+import dev.nightjar.watch.source.EventHistory;
+import dev.nightjar.watch.source.WatchHistory;
 import dev.nightjar.watch.stats.WatchStats;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

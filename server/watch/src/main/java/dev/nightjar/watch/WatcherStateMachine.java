@@ -4,8 +4,8 @@
  */
 package dev.nightjar.watch;
 
-import dev.nightjar.watch.history.WatchHistory;
 import dev.nightjar.watch.model.WatcherState;
+import dev.nightjar.watch.source.WatchHistory;
 import java.lang.invoke.VarHandle;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;

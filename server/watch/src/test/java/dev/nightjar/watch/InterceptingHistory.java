@@ -5,7 +5,7 @@
 package dev.nightjar.watch;
 
 import dev.nightjar.mvcc.ChangeHistory;
-import dev.nightjar.watch.history.EventHistory;
+import dev.nightjar.watch.source.EventHistory;
 
 /** An in-memory history that can run an action, such as a burst of writes, in the middle of a read. */
 final class InterceptingHistory extends EventHistory {

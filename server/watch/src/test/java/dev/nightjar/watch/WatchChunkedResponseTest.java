@@ -6,8 +6,8 @@ package dev.nightjar.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.watch.history.EventHistory;
 import dev.nightjar.watch.model.WatchLimits;
+import dev.nightjar.watch.source.EventHistory;
 import org.junit.jupiter.api.Test;
 
 /** Revisions that are too large for memory are streamed in chunks, but remain one response. */

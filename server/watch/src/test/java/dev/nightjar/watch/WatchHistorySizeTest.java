@@ -7,7 +7,7 @@ package dev.nightjar.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.mvcc.Change;
-import dev.nightjar.watch.history.EventHistory;
+import dev.nightjar.watch.source.EventHistory;
 import org.junit.jupiter.api.Test;
 
 /** The in-memory history grows beyond its trimmed size only while a watcher needs it. */

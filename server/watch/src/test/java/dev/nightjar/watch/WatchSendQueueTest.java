@@ -7,11 +7,11 @@ package dev.nightjar.watch;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.watch.history.WatchHistory;
 import dev.nightjar.watch.model.WatchCreate;
 import dev.nightjar.watch.model.WatchLimits;
 import dev.nightjar.watch.model.WatchOptions;
 import dev.nightjar.watch.model.WatcherState;
+import dev.nightjar.watch.source.WatchHistory;
 import dev.nightjar.watch.stats.WatchStats;
 import java.lang.ref.WeakReference;
 import java.util.List;

@@ -7,10 +7,10 @@ package dev.nightjar.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.mvcc.Change;
-import dev.nightjar.watch.history.EventHistory;
 import dev.nightjar.watch.model.WatchCreate;
 import dev.nightjar.watch.model.WatchLimits;
 import dev.nightjar.watch.model.WatchOptions;
+import dev.nightjar.watch.source.EventHistory;
 import org.junit.jupiter.api.Test;
 
 /** Backpressure: how watchers become victims and recover. */

@@ -7,11 +7,11 @@ package dev.nightjar.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.mvcc.Change;
-import dev.nightjar.watch.history.EventHistory;
 import dev.nightjar.watch.model.EventBatch;
 import dev.nightjar.watch.model.WatchCreate;
 import dev.nightjar.watch.model.WatchLimits;
 import dev.nightjar.watch.model.WatchOptions;
+import dev.nightjar.watch.source.EventHistory;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;

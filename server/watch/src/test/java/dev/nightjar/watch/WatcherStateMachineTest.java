@@ -9,11 +9,11 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 import dev.nightjar.mvcc.range.KeyRange;
 import dev.nightjar.mvcc.range.KeyRangeSet;
-import dev.nightjar.watch.history.EventHistory;
-import dev.nightjar.watch.history.WatchHistory;
 import dev.nightjar.watch.model.WatchLimits;
 import dev.nightjar.watch.model.WatchOptions;
 import dev.nightjar.watch.model.WatcherState;
+import dev.nightjar.watch.source.EventHistory;
+import dev.nightjar.watch.source.WatchHistory;
 import java.util.Objects;
 import java.util.Random;
 import org.junit.jupiter.api.Test;

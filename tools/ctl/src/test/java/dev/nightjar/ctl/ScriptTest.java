@@ -31,6 +31,7 @@ import org.junit.jupiter.api.TestInstance;
 
 /** Runs every script against ctl in-process. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("operations")
 class ScriptTest {
 
     /** The fake clock advances by this amount on each read. */
@@ -60,7 +61,6 @@ class ScriptTest {
     }
 
     @TestFactory
-    @Tag("full")
     Stream<DynamicContainer> scripts_match_ctl() {
         return ScriptFiles.all().stream()
                 .map(file -> DynamicContainer.dynamicContainer(

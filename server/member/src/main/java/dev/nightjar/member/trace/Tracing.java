@@ -54,7 +54,7 @@ public final class Tracing implements AutoCloseable {
     private Tracing(SdkTracerProvider provider, ManagedChannel channel) {
         this.channel = channel;
         this.provider = provider;
-        this.tracer = provider.get("dev.nightjar.server");
+        this.tracer = provider.get("dev.nightjar.server"); // the exported scope name, not a package
     }
 
     /** Starts tracing. The collector does not have to be reachable. */

@@ -22,6 +22,8 @@ import java.security.SecureRandom;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
@@ -31,6 +33,9 @@ import org.jspecify.annotations.Nullable;
 public final class Certificates {
     private static final char[] PASSWORD = "unused".toCharArray();
     private static final String ALTERNATIVE_NAMES = "2.5.29.17";
+
+    /** Shared by all tests, because generating RSA keys is slow. */
+    private static final Map<CertificateBuilder.Algorithm, KeyPair> SERVER_KEYS = new ConcurrentHashMap<>();
 
     private Certificates() {}
 
@@ -56,15 +61,25 @@ public final class Certificates {
     public static X509Bundle server(
             X509Bundle authority, CertificateBuilder.Algorithm key, CertificateBuilder.KeyUsage usage)
             throws Exception {
-        return serverBuilder().algorithm(key).setKeyUsage(true, usage).buildIssuedBy(authority);
+        CertificateBuilder builder = serverBuilder().algorithm(key).setKeyUsage(true, usage);
+        KeyPair keys = SERVER_KEYS.get(key);
+        if (keys != null) {
+            return issue(builder, keys, authority);
+        }
+        X509Bundle issued = builder.buildIssuedBy(authority);
+        SERVER_KEYS.put(key, issued.getKeyPair());
+        return issued;
     }
 
     /** Issues a server certificate with a P-521 key, which the builder cannot generate. */
     public static X509Bundle p521(X509Bundle authority) throws Exception {
         KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
         generator.initialize(521);
-        KeyPair keys = generator.generateKeyPair();
-        X509Bundle issued = serverBuilder().publicKey(keys.getPublic()).buildIssuedBy(authority);
+        return issue(serverBuilder(), generator.generateKeyPair(), authority);
+    }
+
+    private static X509Bundle issue(CertificateBuilder builder, KeyPair keys, X509Bundle authority) throws Exception {
+        X509Bundle issued = builder.publicKey(keys.getPublic()).buildIssuedBy(authority);
         return X509Bundle.fromCertificatePath(issued.getCertificatePath(), authority.getCertificate(), keys);
     }
 

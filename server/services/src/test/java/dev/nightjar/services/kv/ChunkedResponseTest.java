@@ -168,7 +168,7 @@ final class ChunkedResponseTest {
     }
 
     @Test
-    @Tag("full")
+    @Tag("memory")
     void response_waits_for_memory_and_reader_threads() throws Exception {
         Runnable release = fake.exhaust(fake.pool, CallAccount.MIN_CHUNK_BYTES);
         fake.onMemoryAvailable = call::onWritable;

@@ -6,11 +6,11 @@ package dev.nightjar.watch.catchup;
 
 import dev.nightjar.mvcc.Change;
 import dev.nightjar.mvcc.ChangeHistory;
-import dev.nightjar.watch.history.EventHistory;
-import dev.nightjar.watch.history.WatchHistory;
 import dev.nightjar.watch.match.RangeIndex;
 import dev.nightjar.watch.match.WatchedRange;
 import dev.nightjar.watch.model.WatchLimits;
+import dev.nightjar.watch.source.EventHistory;
+import dev.nightjar.watch.source.WatchHistory;
 import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;

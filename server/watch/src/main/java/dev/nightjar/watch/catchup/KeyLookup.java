@@ -6,10 +6,10 @@ package dev.nightjar.watch.catchup;
 
 import dev.nightjar.mvcc.Change;
 import dev.nightjar.mvcc.ChangeSource;
-import dev.nightjar.watch.history.WatchHistory;
 import dev.nightjar.watch.match.RangeIndex;
 import dev.nightjar.watch.match.WatchedRange;
 import dev.nightjar.watch.model.WatchLimits;
+import dev.nightjar.watch.source.WatchHistory;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;

@@ -8,9 +8,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.mvcc.Change;
 import dev.nightjar.watch.MemoryStore;
-import dev.nightjar.watch.history.EventHistory;
 import dev.nightjar.watch.model.EventBatch;
 import dev.nightjar.watch.model.WatchOptions;
+import dev.nightjar.watch.source.EventHistory;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Objects;

@@ -11,6 +11,9 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.util.ResourceLeakDetector;
+import java.lang.ref.Reference;
+import java.lang.ref.ReferenceQueue;
+import java.lang.ref.WeakReference;
 import java.util.List;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
@@ -22,9 +25,6 @@ import org.slf4j.LoggerFactory;
  * that depends on this test jar.
  */
 public final class LeakCheck implements BeforeAllCallback, AfterAllCallback {
-
-    /** With a single collection, a leak may be reported only for the next class. */
-    private static final int COLLECTIONS = Boolean.getBoolean("nightjar.quick") ? 1 : 3;
 
     /**
      * grpc-java's client leaks received data when a call is canceled with unread messages (see grpc/grpc-java#12355). Only
@@ -42,16 +42,19 @@ public final class LeakCheck implements BeforeAllCallback, AfterAllCallback {
     }
 
     @Override
-    public void afterAll(ExtensionContext context) {
+    public void afterAll(ExtensionContext context) throws InterruptedException {
         assertNoLeaks();
     }
 
     /** Runs the garbage collector, and fails if leaks were reported since the last call. */
-    static void assertNoLeaks() {
-        for (int i = 0; i < COLLECTIONS; i++) {
-            System.gc();
-            ByteBufAllocator.DEFAULT.directBuffer(1).release(); // Netty reports leaks during an allocation
-        }
+    static void assertNoLeaks() throws InterruptedException {
+        // Netty's weak references are enqueued by another thread, together with this one.
+        var queue = new ReferenceQueue<Object>();
+        var sentinel = new WeakReference<>(new Object(), queue);
+        System.gc();
+        var _ = queue.remove();
+        Reference.reachabilityFence(sentinel);
+        ByteBufAllocator.DEFAULT.directBuffer(1).release(); // Netty reports leaks during an allocation
         List<String> leaks = REPORTS.list.stream()
                 .map(ILoggingEvent::getFormattedMessage)
                 .filter(report -> !report.contains(GRPC_JAVA_ALLOCATOR))

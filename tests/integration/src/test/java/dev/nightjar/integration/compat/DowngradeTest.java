@@ -24,10 +24,12 @@ import java.util.List;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The Downgrade and MoveLeader RPCs on a single member. */
 @OnEveryServer(ClusterSize.ONE)
+@Tag("operations")
 class DowngradeTest {
     private final ServerKind kind;
     private Path directory;

@@ -30,12 +30,14 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Compares {@code /metrics} of Nightjar and etcd after the same short workload, so that dashboards and alert rules work
  * with both. Peer metrics are not covered because the servers have a single member.
  */
+@Tag("operations")
 class MetricsTest {
     /** Families that intentionally differ from etcd, with the reason. */
     private static final Map<String, String> KNOWN_DIFFERENCES = Map.of(

@@ -19,7 +19,6 @@ class ClientStoreTest {
     }
 
     @Nested
-    @Tag("java-client")
     class Watches extends WatchContract {
         Watches() {
             super(Backend.Kind.CLIENT);
@@ -27,7 +26,6 @@ class ClientStoreTest {
     }
 
     @Nested
-    @Tag("java-client")
     class Subscriptions extends SubscriptionContract {
         Subscriptions() {
             super(Backend.Kind.CLIENT);
@@ -35,7 +33,6 @@ class ClientStoreTest {
     }
 
     @Nested
-    @Tag("java-client")
     class Caches extends NightjarCacheContract {
         Caches() {
             super(Backend.Kind.CLIENT);

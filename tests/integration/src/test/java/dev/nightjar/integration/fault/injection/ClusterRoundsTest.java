@@ -10,12 +10,10 @@ import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.LocalCluster;
 import java.util.List;
 import java.util.TreeMap;
-import java.util.function.LongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -52,21 +50,6 @@ class ClusterRoundsTest {
         runRounds(seeds, 2);
     }
 
-    @Test
-    void client_histories_on_a_read_replica_are_consistent_when_it_or_the_leader_fails() throws Exception {
-        History history = new History();
-        try (LocalCluster members = LocalCluster.start(settings(true));
-                InProcessCluster cluster = new InProcessCluster(members)) {
-            int replica = cluster.addReplica();
-            LongFunction<ClusterRound> round =
-                    i -> new ClusterRound(ClusterRoundsTest.class, cluster, history, FIRST_SEED + i);
-            round.apply(0).runCatchUp(replica);
-            round.apply(1).run(Fault.KILL, replica);
-            round.apply(2).run(Fault.PAUSE, replica);
-            round.apply(3).run(Fault.ISOLATED, members.leader());
-        }
-    }
-
     private static Stream<List<Long>> seedsByCluster(int rounds) {
         return LongStream.range(FIRST_SEED, FIRST_SEED + rounds)
                 .boxed()
@@ -80,7 +63,7 @@ class ClusterRoundsTest {
         return seed / ROUNDS_PER_CLUSTER % 2 == 0;
     }
 
-    private static ClusterSettings settings(boolean shortLog) {
+    static ClusterSettings settings(boolean shortLog) {
         return ClusterSettings.of(3)
                 .with("election-timeout", "" + ClusterRound.ELECTION_TIMEOUT_MILLIS)
                 .with("snapshot-count", shortLog ? "50" : "2000")

@@ -7,4 +7,4 @@
  * Start with {@link WatchHistory}.
  */
 @org.jspecify.annotations.NullMarked
-package dev.nightjar.watch.history;
+package dev.nightjar.watch.source;
