@@ -11,7 +11,6 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.util.ResourceLeakDetector;
-import java.lang.ref.Reference;
 import java.lang.ref.ReferenceQueue;
 import java.lang.ref.WeakReference;
 import java.util.List;
@@ -52,8 +51,7 @@ public final class LeakCheck implements BeforeAllCallback, AfterAllCallback {
         var queue = new ReferenceQueue<Object>();
         var sentinel = new WeakReference<>(new Object(), queue);
         System.gc();
-        var _ = queue.remove();
-        Reference.reachabilityFence(sentinel);
+        assertThat(queue.remove()).isSameAs(sentinel);
         ByteBufAllocator.DEFAULT.directBuffer(1).release(); // Netty reports leaks during an allocation
         List<String> leaks = REPORTS.list.stream()
                 .map(ILoggingEvent::getFormattedMessage)
