@@ -56,6 +56,11 @@ final class Evictor {
         double score() {
             return (double) amount * Math.min(stalledNanos, MAX_STALL_NANOS);
         }
+
+        /** Returns whether a connection without credentials holds more than the single call that a login needs. */
+        boolean isAnonymousFlood() {
+            return client.isAnonymous() && use != Use.NEW_CONNECTIONS && footprint >= 2 * ConnectionAccount.CALL_BYTES;
+        }
     }
 
     /** Eviction candidates, sorted by client size, connection size, connection sequence and own size, in descending order. */
@@ -119,8 +124,8 @@ final class Evictor {
                 stallNanos = MAX_STALL_NANOS; // it may be reading as fast as it can, among many responses
             } else if (holder.use == Use.REQUESTS) {
                 stallNanos = Math.min(stallNanos, MAX_SENDER_STALL_NANOS);
-            } else if (demand.need.priority() == Priority.UNRESERVED && holder.client.isAnonymous()) {
-                stallNanos = holder.use == Use.NEW_CONNECTIONS ? stallNanos : 1;
+            } else if (demand.need.priority() == Priority.UNRESERVED && holder.isAnonymousFlood()) {
+                stallNanos = 1;
             }
             // Calls keep their requests, which cannot be evicted by themselves once they have arrived.
             boolean holdsSameUse =

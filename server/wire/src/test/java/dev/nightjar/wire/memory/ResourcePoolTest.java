@@ -367,6 +367,30 @@ class ResourcePoolTest {
         assertThat(pool.used(Resource.HEAP, Use.CALLS)).isLessThan(16 * MIB);
     }
 
+    /** The state holds the missing memory, so the evictor tries every caller without credentials. */
+    @ParameterizedTest
+    @CsvSource({"1, 500, false", "2, 500, true", "1, 6000, true"})
+    void single_call_without_credentials_is_evicted_only_after_the_grace_of_its_connection(
+            int calls, long millis, boolean isEvicted) {
+        Peer other = new Peer("other", 1);
+        Peer login = new Peer("login", 2);
+        other.account.admit();
+        pool.setServerUse(Resource.HEAP, Use.STATE, 30 * MIB);
+
+        assertThat(other.account.tryOpenCall(ConnectionAccount.CALL_BYTES)).isTrue();
+        for (int call = 0; call < calls; call++) {
+            assertThat(login.account.tryOpenCall(ConnectionAccount.CALL_BYTES)).isTrue();
+        }
+        login.account.markActive();
+        for (long waited = 0; waited < millis; waited += 100) {
+            advance(100);
+            other.account.addCall(-ConnectionAccount.CALL_BYTES);
+            assertThat(other.account.tryOpenCall(ConnectionAccount.CALL_BYTES)).isTrue();
+        }
+
+        assertThat(evicted.contains("login")).isEqualTo(isEvicted);
+    }
+
     @Test
     void cancelled_request_stays_charged_while_it_may_be_queued() {
         RequestReservation request = new Call(new Peer("a", 1).as("")).memory.request();
