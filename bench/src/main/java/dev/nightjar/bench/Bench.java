@@ -4,7 +4,7 @@
  */
 package dev.nightjar.bench;
 
-import dev.nightjar.bench.cluster.Target;
+import dev.nightjar.bench.driver.Target;
 import dev.nightjar.bench.endurance.EnduranceScenario;
 import dev.nightjar.bench.kv.GeneratorWarmUp;
 import dev.nightjar.bench.large.LargeStoreScenario;

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.bench;
 
-import dev.nightjar.bench.cluster.LocalTarget;
-import dev.nightjar.bench.cluster.Target;
+import dev.nightjar.bench.driver.LocalTarget;
+import dev.nightjar.bench.driver.Target;
 import java.io.File;
 import java.io.IOException;
 import java.io.PrintWriter;

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.bench;
 
-import dev.nightjar.bench.cluster.RemoteTarget;
-import dev.nightjar.bench.cluster.Target;
+import dev.nightjar.bench.driver.RemoteTarget;
+import dev.nightjar.bench.driver.Target;
 import io.grpc.ChannelCredentials;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.TlsChannelCredentials;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.bench;
 
-import dev.nightjar.bench.cluster.Target;
+import dev.nightjar.bench.driver.Target;
 import dev.nightjar.bench.report.Report;
 import dev.nightjar.bench.result.ResultWriter;
 import dev.nightjar.bench.result.Row;

@@ -5,8 +5,8 @@
 package dev.nightjar.bench.capacity;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.bench.cluster.Client;
-import dev.nightjar.bench.cluster.Cluster;
+import dev.nightjar.bench.driver.Client;
+import dev.nightjar.bench.driver.Cluster;
 import dev.nightjar.proto.etcdserverpb.AuthEnableRequest;
 import dev.nightjar.proto.etcdserverpb.AuthGrpc;
 import dev.nightjar.proto.etcdserverpb.AuthUserAddRequest;

@@ -4,9 +4,9 @@
  */
 package dev.nightjar.bench.client;
 
-import dev.nightjar.bench.cluster.Cluster;
-import dev.nightjar.bench.cluster.Delays;
-import dev.nightjar.bench.cluster.Member;
+import dev.nightjar.bench.driver.Cluster;
+import dev.nightjar.bench.driver.Delays;
+import dev.nightjar.bench.driver.Member;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.result.Row;
 import dev.nightjar.bench.scenario.Scale;

@@ -4,10 +4,10 @@
  */
 package dev.nightjar.bench.endurance;
 
-import dev.nightjar.bench.cluster.Client;
-import dev.nightjar.bench.cluster.Cluster;
-import dev.nightjar.bench.cluster.ClusterSpec;
-import dev.nightjar.bench.cluster.Member;
+import dev.nightjar.bench.driver.Client;
+import dev.nightjar.bench.driver.Cluster;
+import dev.nightjar.bench.driver.ClusterSpec;
+import dev.nightjar.bench.driver.Member;
 import dev.nightjar.bench.kv.BackupScenario;
 import dev.nightjar.bench.scenario.Trial;
 import dev.nightjar.proto.etcdserverpb.ClusterGrpc;

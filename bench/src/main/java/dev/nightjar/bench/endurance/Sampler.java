@@ -4,10 +4,10 @@
  */
 package dev.nightjar.bench.endurance;
 
-import dev.nightjar.bench.cluster.Cluster;
-import dev.nightjar.bench.cluster.Disk;
-import dev.nightjar.bench.cluster.DiskIo;
-import dev.nightjar.bench.cluster.Member;
+import dev.nightjar.bench.driver.Cluster;
+import dev.nightjar.bench.driver.Disk;
+import dev.nightjar.bench.driver.DiskIo;
+import dev.nightjar.bench.driver.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -5,8 +5,8 @@
 package dev.nightjar.bench.endurance;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.bench.cluster.Client;
-import dev.nightjar.bench.cluster.Cluster;
+import dev.nightjar.bench.driver.Client;
+import dev.nightjar.bench.driver.Cluster;
 import dev.nightjar.bench.load.Check;
 import dev.nightjar.proto.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.proto.etcdserverpb.WatchGrpc;

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.bench.everyday;
 
-import dev.nightjar.bench.cluster.Client;
-import dev.nightjar.bench.cluster.Cluster;
+import dev.nightjar.bench.driver.Client;
+import dev.nightjar.bench.driver.Cluster;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;

@@ -4,11 +4,11 @@
  */
 package dev.nightjar.bench.everyday;
 
-import dev.nightjar.bench.cluster.Cluster;
-import dev.nightjar.bench.cluster.ClusterSpec;
-import dev.nightjar.bench.cluster.Delays;
-import dev.nightjar.bench.cluster.Member;
-import dev.nightjar.bench.cluster.Memory;
+import dev.nightjar.bench.driver.Cluster;
+import dev.nightjar.bench.driver.ClusterSpec;
+import dev.nightjar.bench.driver.Delays;
+import dev.nightjar.bench.driver.Member;
+import dev.nightjar.bench.driver.Memory;
 import dev.nightjar.bench.everyday.EverydayLoad.Window;
 import dev.nightjar.bench.load.Measurement;
 import dev.nightjar.bench.load.Meter;

@@ -5,10 +5,10 @@
 package dev.nightjar.bench.kv;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.bench.cluster.Client;
-import dev.nightjar.bench.cluster.Cluster;
-import dev.nightjar.bench.cluster.ClusterSpec;
-import dev.nightjar.bench.cluster.Member;
+import dev.nightjar.bench.driver.Client;
+import dev.nightjar.bench.driver.Cluster;
+import dev.nightjar.bench.driver.ClusterSpec;
+import dev.nightjar.bench.driver.Member;
 import dev.nightjar.bench.load.Check;
 import dev.nightjar.bench.result.Row;
 import dev.nightjar.bench.scenario.Scale;

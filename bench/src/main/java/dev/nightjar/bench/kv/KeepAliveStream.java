@@ -4,7 +4,7 @@
  */
 package dev.nightjar.bench.kv;
 
-import dev.nightjar.bench.cluster.Client;
+import dev.nightjar.bench.driver.Client;
 import dev.nightjar.bench.load.Check;
 import dev.nightjar.proto.etcdserverpb.LeaseGrpc;
 import dev.nightjar.proto.etcdserverpb.LeaseKeepAliveRequest;

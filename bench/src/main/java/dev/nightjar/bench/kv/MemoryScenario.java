@@ -4,8 +4,8 @@
  */
 package dev.nightjar.bench.kv;
 
-import dev.nightjar.bench.cluster.Cluster;
-import dev.nightjar.bench.cluster.Memory;
+import dev.nightjar.bench.driver.Cluster;
+import dev.nightjar.bench.driver.Memory;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.load.Measurement;
 import dev.nightjar.bench.load.Meter;

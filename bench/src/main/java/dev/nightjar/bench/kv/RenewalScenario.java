@@ -4,10 +4,10 @@
  */
 package dev.nightjar.bench.kv;
 
-import dev.nightjar.bench.cluster.Cluster;
-import dev.nightjar.bench.cluster.Delays;
-import dev.nightjar.bench.cluster.DiskIo;
-import dev.nightjar.bench.cluster.Member;
+import dev.nightjar.bench.driver.Cluster;
+import dev.nightjar.bench.driver.Delays;
+import dev.nightjar.bench.driver.DiskIo;
+import dev.nightjar.bench.driver.Member;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.load.Measurement;
 import dev.nightjar.bench.load.Meter;

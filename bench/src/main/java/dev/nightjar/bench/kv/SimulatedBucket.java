@@ -6,7 +6,7 @@ package dev.nightjar.bench.kv;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
-import dev.nightjar.bench.cluster.Delays;
+import dev.nightjar.bench.driver.Delays;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.bench.kv;
 
-import dev.nightjar.bench.cluster.Cluster;
+import dev.nightjar.bench.driver.Cluster;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.load.Measurement;
 import dev.nightjar.bench.load.Meter;

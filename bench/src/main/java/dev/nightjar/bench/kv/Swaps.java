@@ -5,7 +5,7 @@
 package dev.nightjar.bench.kv;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.bench.cluster.Client;
+import dev.nightjar.bench.driver.Client;
 import dev.nightjar.bench.load.Check;
 import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import dev.nightjar.proto.mvccpb.KeyValue;

@@ -5,12 +5,12 @@
 package dev.nightjar.bench.large;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.bench.cluster.Client;
-import dev.nightjar.bench.cluster.Cluster;
-import dev.nightjar.bench.cluster.ClusterSpec;
-import dev.nightjar.bench.cluster.Disk;
-import dev.nightjar.bench.cluster.DiskIo;
-import dev.nightjar.bench.cluster.Member;
+import dev.nightjar.bench.driver.Client;
+import dev.nightjar.bench.driver.Cluster;
+import dev.nightjar.bench.driver.ClusterSpec;
+import dev.nightjar.bench.driver.Disk;
+import dev.nightjar.bench.driver.DiskIo;
+import dev.nightjar.bench.driver.Member;
 import dev.nightjar.bench.kv.BackupScenario;
 import dev.nightjar.bench.kv.Dataset;
 import dev.nightjar.bench.load.Check;

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.bench.load;
 
-import dev.nightjar.bench.cluster.Client;
-import dev.nightjar.bench.cluster.Delays;
+import dev.nightjar.bench.driver.Client;
+import dev.nightjar.bench.driver.Delays;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.bench.load;
 
-import dev.nightjar.bench.cluster.Memory;
+import dev.nightjar.bench.driver.Memory;
 import java.time.Duration;
 import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;

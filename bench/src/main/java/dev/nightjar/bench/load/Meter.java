@@ -4,9 +4,9 @@
  */
 package dev.nightjar.bench.load;
 
-import dev.nightjar.bench.cluster.Cluster;
-import dev.nightjar.bench.cluster.Member;
-import dev.nightjar.bench.cluster.Memory;
+import dev.nightjar.bench.driver.Cluster;
+import dev.nightjar.bench.driver.Member;
+import dev.nightjar.bench.driver.Memory;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

@@ -4,9 +4,9 @@
  */
 package dev.nightjar.bench.recovery;
 
-import dev.nightjar.bench.cluster.Client;
-import dev.nightjar.bench.cluster.Cluster;
-import dev.nightjar.bench.cluster.Member;
+import dev.nightjar.bench.driver.Client;
+import dev.nightjar.bench.driver.Cluster;
+import dev.nightjar.bench.driver.Member;
 import dev.nightjar.bench.kv.Dataset;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.result.Metric;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.bench.result;
 
-import dev.nightjar.bench.cluster.Memory;
+import dev.nightjar.bench.driver.Memory;
 import dev.nightjar.bench.load.Measurement;
 import java.time.Duration;
 import java.util.EnumMap;

@@ -4,10 +4,10 @@
  */
 package dev.nightjar.bench.scenario;
 
-import dev.nightjar.bench.cluster.Cluster;
-import dev.nightjar.bench.cluster.ClusterSpec;
-import dev.nightjar.bench.cluster.LocalTarget;
-import dev.nightjar.bench.cluster.Target;
+import dev.nightjar.bench.driver.Cluster;
+import dev.nightjar.bench.driver.ClusterSpec;
+import dev.nightjar.bench.driver.LocalTarget;
+import dev.nightjar.bench.driver.Target;
 import dev.nightjar.bench.result.Row;
 import java.io.IOException;
 import java.util.ArrayList;

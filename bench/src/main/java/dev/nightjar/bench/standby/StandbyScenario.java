@@ -4,8 +4,8 @@
  */
 package dev.nightjar.bench.standby;
 
-import dev.nightjar.bench.cluster.Client;
-import dev.nightjar.bench.cluster.Cluster;
+import dev.nightjar.bench.driver.Client;
+import dev.nightjar.bench.driver.Cluster;
 import dev.nightjar.bench.kv.Dataset;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.load.Measurement;

@@ -5,7 +5,7 @@
 package dev.nightjar.bench.topology;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.bench.cluster.Delays;
+import dev.nightjar.bench.driver.Delays;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;

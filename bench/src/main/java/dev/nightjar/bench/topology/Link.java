@@ -4,7 +4,7 @@
  */
 package dev.nightjar.bench.topology;
 
-import dev.nightjar.bench.cluster.Delays;
+import dev.nightjar.bench.driver.Delays;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 

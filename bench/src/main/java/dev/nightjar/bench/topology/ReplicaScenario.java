@@ -4,11 +4,11 @@
  */
 package dev.nightjar.bench.topology;
 
-import dev.nightjar.bench.cluster.Client;
-import dev.nightjar.bench.cluster.Cluster;
-import dev.nightjar.bench.cluster.ClusterSpec;
-import dev.nightjar.bench.cluster.Delays;
-import dev.nightjar.bench.cluster.Member;
+import dev.nightjar.bench.driver.Client;
+import dev.nightjar.bench.driver.Cluster;
+import dev.nightjar.bench.driver.ClusterSpec;
+import dev.nightjar.bench.driver.Delays;
+import dev.nightjar.bench.driver.Member;
 import dev.nightjar.bench.kv.Dataset;
 import dev.nightjar.bench.load.Check;
 import dev.nightjar.bench.load.Load;

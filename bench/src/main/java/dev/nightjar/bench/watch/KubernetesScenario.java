@@ -4,9 +4,9 @@
  */
 package dev.nightjar.bench.watch;
 
-import dev.nightjar.bench.cluster.Client;
-import dev.nightjar.bench.cluster.Cluster;
-import dev.nightjar.bench.cluster.Delays;
+import dev.nightjar.bench.driver.Client;
+import dev.nightjar.bench.driver.Cluster;
+import dev.nightjar.bench.driver.Delays;
 import dev.nightjar.bench.kv.Dataset;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.load.Meter;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.bench.watch;
 
-import dev.nightjar.bench.cluster.Client;
+import dev.nightjar.bench.driver.Client;
 import dev.nightjar.bench.load.Check;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.load.Operation;

@@ -5,9 +5,9 @@
 package dev.nightjar.bench.watch;
 
 import com.google.protobuf.TextFormat;
-import dev.nightjar.bench.cluster.Client;
-import dev.nightjar.bench.cluster.Cluster;
-import dev.nightjar.bench.cluster.Delays;
+import dev.nightjar.bench.driver.Client;
+import dev.nightjar.bench.driver.Cluster;
+import dev.nightjar.bench.driver.Delays;
 import dev.nightjar.bench.load.Check;
 import dev.nightjar.bench.scenario.TimeLimitException;
 import dev.nightjar.proto.etcdserverpb.WatchCreateRequest;

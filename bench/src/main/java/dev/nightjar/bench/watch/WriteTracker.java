@@ -6,8 +6,8 @@ package dev.nightjar.bench.watch;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
-import dev.nightjar.bench.cluster.Client;
-import dev.nightjar.bench.cluster.Cluster;
+import dev.nightjar.bench.driver.Client;
+import dev.nightjar.bench.driver.Cluster;
 import dev.nightjar.bench.kv.Dataset;
 import dev.nightjar.bench.load.Check;
 import dev.nightjar.bench.load.Load;

@@ -6,7 +6,7 @@ package dev.nightjar.bench.report;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.bench.cluster.Memory;
+import dev.nightjar.bench.driver.Memory;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.load.Measurement;
 import dev.nightjar.bench.result.Metric;

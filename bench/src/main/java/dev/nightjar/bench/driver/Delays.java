@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.bench.cluster;
+package dev.nightjar.bench.driver;
 
 import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;
