@@ -42,12 +42,15 @@ public final class LeakCheck implements BeforeAllCallback, AfterAllCallback {
 
     @Override
     public void afterAll(ExtensionContext context) throws InterruptedException {
-        assertNoLeaks();
+        if (context.getEnclosingTestClasses().isEmpty()) { // one check covers the nested classes too
+            assertNoLeaks();
+        }
     }
 
     /** Runs the garbage collector, and fails if leaks were reported since the last call. */
     static void assertNoLeaks() throws InterruptedException {
-        // Netty's weak references are enqueued by another thread, together with this one.
+        // Another thread enqueues Netty's weak references and this one in any order, so the next call may report a
+        // leak.
         var queue = new ReferenceQueue<Object>();
         var sentinel = new WeakReference<>(new Object(), queue);
         System.gc();
