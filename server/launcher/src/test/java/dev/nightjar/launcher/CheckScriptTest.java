@@ -38,6 +38,7 @@ class CheckScriptTest {
                 "build-support/jobs",
                 "build-support/tools",
                 "build-support/TestSummary.java");
+        Files.createFile(Files.createDirectories(home.resolve("server/mvcc")).resolve("pom.xml"));
         Files.createFile(
                 Files.createDirectories(home.resolve("target/pipeline")).resolve("PipelinedBuilder.class"));
         Files.writeString(home.resolve("build-support/suites"), """
@@ -124,11 +125,7 @@ class CheckScriptTest {
 
     @Test
     void test_that_did_not_run_fails_its_tier() throws Exception {
-        Path classes = Files.createDirectories(home.resolve("server/mvcc/target/test-classes"));
-        for (Class<?> type : List.of(Contract.class, Sample.class)) {
-            Path file = Path.of("target/test-classes", type.getName().replace('.', '/') + ".class");
-            Files.copy(file, classes.resolve(file.getFileName()));
-        }
+        copySample("server/mvcc");
         writeMaven(0, "", "<testcase classname='%s' name='reported'/>".formatted(Sample.class.getName()));
         var _ = run(0, "./mvnw");
 
@@ -136,6 +133,14 @@ class CheckScriptTest {
                 .contains("Sample#excluded did not run", "Sample#inherited did not run")
                 .endsWith("1 passed, 2 failed, 0 skipped\n");
         assertThat(summarize("two")).contains("Sample#slow did not run").endsWith("1 passed, 1 failed, 0 skipped\n");
+    }
+
+    private void copySample(String module) throws IOException {
+        Path classes = Files.createDirectories(home.resolve(module).resolve("target/test-classes"));
+        for (Class<?> type : List.of(Contract.class, Sample.class)) {
+            Path file = Path.of("target/test-classes", type.getName().replace('.', '/') + ".class");
+            Files.copy(file, classes.resolve(file.getFileName()));
+        }
     }
 
     private String summarize(String tier) throws Exception {
@@ -158,7 +163,7 @@ class CheckScriptTest {
                 mkdir -p %1$s/two
                 echo '<testsuite name="a" time="1"><testcase classname="a" name="b"/></testsuite>' >%1$s/two/TEST-a.xml
                 """.formatted(REPORTS));
-        Files.createDirectories(home.resolve("server/mvcc"));
+        copySample("server/renamed"); // its tests are not expected, because the directory has no POM
 
         assertThat(run(1, "./check", "--suite", "all"))
                 .matches("(?s).*\none +FAILED +[\\d:]+\ntwo +passed +[\\d:]+\nthree +FAILED +[\\d:]+\n");
