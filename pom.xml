@@ -106,9 +106,6 @@
     <nightjar.excludedTags>${nightjar.suites}</nightjar.excludedTags>
     <nightjar.reports>surefire-reports</nightjar.reports>
 
-    <!-- Tells heavy tests to run at a small size. -->
-    <nightjar.quick>false</nightjar.quick>
-
     <!-- The test JVMs of a module whose tests start clusters. Each JVM costs some seconds of CPU time to warm up. -->
     <nightjar.cluster.forks>3</nightjar.cluster.forks>
 
@@ -519,7 +516,6 @@
             <reportsDirectory>${project.build.directory}/${nightjar.reports}</reportsDirectory>
             <excludedGroups>${nightjar.excludedTags}</excludedGroups>
             <systemPropertyVariables>
-              <nightjar.quick>${nightjar.quick}</nightjar.quick>
               <junit.jupiter.execution.timeout.default>600 s</junit.jupiter.execution.timeout.default>
               <junit.jupiter.execution.timeout.threaddump.enabled>true</junit.jupiter.execution.timeout.threaddump.enabled>
               <!-- A leak report shows only the allocation, because a stack trace for every access is slow. -->
@@ -723,7 +719,6 @@
       <id>quick</id>
       <properties>
         <nightjar.excludedTags>${nightjar.suites},full</nightjar.excludedTags>
-        <nightjar.quick>true</nightjar.quick>
         <nightjar.cluster.forks>1</nightjar.cluster.forks>
       </properties>
     </profile>

@@ -28,6 +28,7 @@ import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -71,6 +72,7 @@ class BenchTest {
 
     @ParameterizedTest
     @CsvSource({"1500, 0, 1500 of 2048 MiB", "5000, 8192, 5000 of 8192 MiB", "1, 512, 1 of 512 MiB"})
+    @Tag("full")
     void remote_cluster_with_little_free_quota_is_not_written_to(long storeMib, long quotaMib, String message)
             throws IOException {
         Server server = NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))

@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.HdrHistogram.Histogram;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -112,6 +113,7 @@ class ReportTest {
     }
 
     @Test
+    @Tag("full")
     void published_reports_match_their_raw_results() throws IOException {
         for (String run : List.of("default", "large")) {
             Path published = Path.of("..", "docs", "performance", run);

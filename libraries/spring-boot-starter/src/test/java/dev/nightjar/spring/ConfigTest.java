@@ -200,14 +200,16 @@ class ConfigTest {
     }
 
     @Test
+    @Tag("heavy")
     void a_bean_in_use_never_has_half_a_transaction(NightjarCluster cluster, Store store) {
+        int changes = Boolean.getBoolean("nightjar.fullSize") ? 50 : 10;
         setLimits(store, 0, 0);
         try (var context = Application.run(cluster, IMPORT)) {
             CompletableFuture<?> writer = CompletableFuture.runAsync(() -> {
-                for (int i = 1; i <= 50; i++) {
+                for (int i = 1; i <= changes; i++) {
                     setLimits(store, i, i);
                 }
-                awaitLimits(context, "50..50");
+                awaitLimits(context, changes + ".." + changes);
             });
             Set<String> seen = new HashSet<>();
             do {

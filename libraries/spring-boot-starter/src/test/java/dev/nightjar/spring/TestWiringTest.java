@@ -27,6 +27,7 @@ import org.springframework.context.ConfigurableApplicationContext;
 
 /** Runs sample test classes whose Spring configurations are equal, so that Spring would give them one context. */
 @Tag("fixtures")
+@Tag("full")
 class TestWiringTest {
     private static final String IMPORT = "spring.config.import=nightjar:app/";
     private static final Map<Class<?>, ConfigurableApplicationContext> CONTEXTS = new ConcurrentHashMap<>();

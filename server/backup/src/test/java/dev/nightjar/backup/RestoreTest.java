@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -60,6 +61,7 @@ class RestoreTest extends ArchiveFixture {
 
     @ParameterizedTest
     @CsvSource({"1, false", "100, true"})
+    @Tag("full")
     void every_revision_and_time_is_exact(int commandsPerDelta, boolean encrypted) throws IOException {
         if (encrypted) {
             useKey("k");

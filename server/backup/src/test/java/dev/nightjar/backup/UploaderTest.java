@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongPredicate;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -291,6 +292,7 @@ class UploaderTest extends ArchiveFixture {
     /** An empty word stands for no encryption. */
     @ParameterizedTest
     @CsvSource({"old, new, 0", "old, new, 1", "'', new, 1", "old, '', 1"})
+    @Tag("full")
     void changed_key_leads_to_a_new_base_and_loses_no_point(String before, String after, int deltas)
             throws IOException {
         useKey(before);

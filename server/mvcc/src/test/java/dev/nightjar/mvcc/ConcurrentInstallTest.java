@@ -37,7 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
 @AlsoWithWindowsRules
 class ConcurrentInstallTest {
     private static final int KEYS = 2000;
-    private static final int SNAPSHOTS = 12;
+    private static final int SNAPSHOTS = Boolean.getBoolean("nightjar.fullSize") ? 12 : 4;
 
     /** Rejects every charge, so that a cursor has to keep scanning the index. */
     private static final ResponseBudget EXHAUSTED = new ResponseBudget(0);
@@ -83,6 +83,7 @@ class ConcurrentInstallTest {
     /** Every revision writes all keys, so a result with two mod revisions would be a mix of two states. */
     @Test
     @Tag("full")
+    @Tag("heavy")
     void read_sees_either_the_old_or_the_new_state() throws Exception {
         putMany(leader, KEYS, "0");
         install();

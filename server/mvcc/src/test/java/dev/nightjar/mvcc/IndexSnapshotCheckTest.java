@@ -29,10 +29,12 @@ class IndexSnapshotCheckTest {
     private final FaultyFileSystem files = new FaultyFileSystem();
 
     @Test
+    @Tag("heavy")
     void bit_flip_in_the_snapshot_is_corruption() throws IOException {
         createStore(files);
         int size = files.content(SNAPSHOT).length;
-        for (int offset = 0; offset < size; offset += 5) {
+        int step = Boolean.getBoolean("nightjar.fullSize") ? 5 : 23;
+        for (int offset = 0; offset < size; offset += step) {
             FaultyFileSystem damaged = files.copy();
             // Bytes 12 to 15 of the file are padding.
             if (offset < 12 || offset >= 16) {

@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class KvHashTest {
@@ -197,10 +198,12 @@ class KvHashTest {
     }
 
     @Test
+    @Tag("heavy")
     void random_histories_hash_as_etcd_does() throws IOException {
         long seed = Long.getLong("nightjar.seed", 1);
         Random random = new Random(seed);
-        for (int round = 0; round < 30; round++) {
+        int rounds = Boolean.getBoolean("nightjar.fullSize") ? 30 : 8;
+        for (int round = 0; round < rounds; round++) {
             new RandomHistory(random, "seed " + seed + ", -Dnightjar.seed=" + seed).run();
         }
     }

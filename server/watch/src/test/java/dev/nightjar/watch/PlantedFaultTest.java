@@ -147,7 +147,7 @@ class PlantedFaultTest {
     }
 
     @Test
-    @Tag("full")
+    @Tag("fuzz")
     void detects_a_lost_delete_at_the_compacted_revision() {
         assertFound(
                 "(is missing|is split before) DELETE",

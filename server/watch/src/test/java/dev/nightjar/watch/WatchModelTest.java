@@ -7,6 +7,7 @@ package dev.nightjar.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.slf4j.Logger;
@@ -18,9 +19,10 @@ class WatchModelTest {
 
     @Test
     @Timeout(value = 1, unit = TimeUnit.HOURS) // the number of seeds is configurable
+    @Tag("heavy")
     void guarantees_hold_under_random_load() {
         long[] seeds =
-                Seeds.some(Integer.getInteger("nightjar.seeds", Boolean.getBoolean("nightjar.quick") ? 40 : 200));
+                Seeds.some(Integer.getInteger("nightjar.seeds", Boolean.getBoolean("nightjar.fullSize") ? 200 : 40));
         ModelRun.Coverage all = new ModelRun.Coverage(0, 0, 0, 0, 0, 0, 0, 0, 0, 0);
         for (long seed : seeds) {
             all = all.plus(run(seed));

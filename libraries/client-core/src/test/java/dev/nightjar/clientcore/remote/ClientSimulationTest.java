@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.Future;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -34,11 +35,12 @@ class ClientSimulationTest {
 
     static LongStream seeds() {
         return LongStream.iterate(SEED, seed -> seed + 1)
-                .limit(Integer.getInteger("nightjar.seeds", Boolean.getBoolean("nightjar.quick") ? 2 : 10));
+                .limit(Integer.getInteger("nightjar.seeds", Boolean.getBoolean("nightjar.fullSize") ? 10 : 2));
     }
 
     @ParameterizedTest(name = "seed {0}")
     @MethodSource("seeds")
+    @Tag("heavy")
     void writes_are_applied_at_most_once_and_watches_get_each_event_once(long seed) {
         try (var cluster = new FakeCluster(seed)) {
             Random random = new Random(cluster.clock.random().nextLong());

@@ -14,6 +14,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -27,9 +28,10 @@ class ReadIndexTest {
     private final List<String> requests = new ArrayList<>();
 
     @Test
+    @Tag("heavy")
     void no_simulated_read_is_stale_and_all_members_serve_again_after_the_faults() {
         long first = Long.getLong("nightjar.seed", 0);
-        int seeds = Integer.getInteger("nightjar.seeds", Boolean.getBoolean("nightjar.quick") ? 200 : DEFAULT_SEEDS);
+        int seeds = Integer.getInteger("nightjar.seeds", Boolean.getBoolean("nightjar.fullSize") ? DEFAULT_SEEDS : 200);
         long served = 0;
         for (long seed = first; seed < first + seeds; seed++) {
             ReadIndexSimulation simulation = new ReadIndexSimulation(seed, Mutation.NONE);

@@ -34,13 +34,15 @@ class KeyHistoryTest {
     @ParameterizedTest
     @CsvSource({"300, 20", "20, 2000", "1, 40000"})
     @Tag("full")
+    @Tag("heavy")
     void lists_match_a_model(int count, int operationsPerDrop) {
         List<Model> lists = new ArrayList<>();
         for (int i = 0; i < count; i++) {
             lists.add(new Model());
         }
+        int operations = Boolean.getBoolean("nightjar.fullSize") ? 100_000 : 10_000;
         long revision = 0;
-        for (int i = 1; i <= 100_000; i++) {
+        for (int i = 1; i <= operations; i++) {
             Model list = lists.get((int) (count * Math.pow(random.nextDouble(), 3)));
             if (list.id == 0 || random.nextInt(4) > 0) {
                 revision += 1 + random.nextInt(1 << random.nextInt(20));

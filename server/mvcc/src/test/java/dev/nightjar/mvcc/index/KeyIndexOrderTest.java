@@ -13,6 +13,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Inserts keys in orders that stress prefix compression and page splits. */
@@ -30,8 +31,10 @@ class KeyIndexOrderTest {
     }
 
     @Test
+    @Tag("heavy")
     void keys_inserted_in_shuffled_blocks_are_found() {
-        for (int round = 0; round < 400; round++) {
+        int rounds = Boolean.getBoolean("nightjar.fullSize") ? 400 : 100;
+        for (int round = 0; round < rounds; round++) {
             int blocks = 2 + random.nextInt(12);
             List<Integer> order = new ArrayList<>();
             for (int i = 0; i < blocks; i++) {

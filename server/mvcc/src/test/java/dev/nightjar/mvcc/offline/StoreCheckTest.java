@@ -99,12 +99,14 @@ class StoreCheckTest {
 
     @Test
     @Tag("full")
+    @Tag("heavy")
     void bit_flip_is_reported_as_corruption_exactly_if_startup_or_scrub_rejects_it() throws IOException {
         createStore(files);
+        int step = Boolean.getBoolean("nightjar.fullSize") ? 1 : 3;
         int rejected = 0;
         for (Path segment : segments(files)) {
             int size = files.content(segment).length;
-            for (int offset = 0; offset < size; offset += offset < 200 || offset > size - 200 ? 1 : 31) {
+            for (int offset = 0; offset < size; offset += offset < 200 || offset > size - 200 ? step : 31 * step) {
                 FaultyFileSystem damaged = files.copy();
                 damaged.flip(segment, offset, 0x04);
                 List<Finding> found = findings(damaged);

@@ -21,6 +21,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Rewriting large numbers of rows. {@code StoreFaultTest} covers crash safety. */
@@ -72,6 +73,7 @@ class RowsTest {
     }
 
     @Test
+    @Tag("full")
     void row_rewrite_keeps_up_with_large_frames() throws IOException {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             putAll(store, "0");

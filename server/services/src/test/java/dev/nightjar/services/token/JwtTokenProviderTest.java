@@ -138,6 +138,7 @@ class JwtTokenProviderTest {
     @ParameterizedTest
     @EnumSource(names = {"HS256", "RS256", "PS256", "ES256", "EDDSA"})
     @Tag("full")
+    @Tag("heavy")
     void modified_token_is_rejected(JwtAlgorithm algorithm) throws IOException, ConfigException {
         TokenProvider tokens = signing(algorithm);
         char[] token = tokens.issue("u", 7, "").toCharArray();
@@ -145,7 +146,8 @@ class JwtTokenProviderTest {
         assertThat(tokens.verify(new String(token) + "==", 9)).isNull();
         long seed = Long.getLong("nightjar.seed", 1);
         Random random = new Random(seed);
-        for (int i = 0; i < 500; i++) {
+        int changes = Boolean.getBoolean("nightjar.fullSize") ? 500 : 50;
+        for (int i = 0; i < changes; i++) {
             char[] changed = token.clone();
             // The last character has unused bits.
             changed[random.nextInt(token.length - 1)] = (char) random.nextInt(' ', 0x7f);

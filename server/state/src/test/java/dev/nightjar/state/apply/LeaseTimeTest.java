@@ -45,9 +45,10 @@ class LeaseTimeTest {
 
     @Test
     @Tag("full")
+    @Tag("heavy")
     void no_simulated_lease_ends_early_or_lives_for_ever() throws IOException {
         long first = Long.getLong("nightjar.seed", 0);
-        int seeds = Integer.getInteger("nightjar.seeds", DEFAULT_SEEDS);
+        int seeds = Integer.getInteger("nightjar.seeds", Boolean.getBoolean("nightjar.fullSize") ? DEFAULT_SEEDS : 15);
         long renewals = 0;
         for (long seed = first; seed < first + seeds; seed++) {
             try (LeaseSimulation simulation = new LeaseSimulation(seed, Mutation.NONE, directory)) {
@@ -63,7 +64,7 @@ class LeaseTimeTest {
 
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
-    @Tag("full")
+    @Tag("fuzz")
     void simulation_finds_a_violation_if_a_rule_is_removed(Mutation mutation) throws IOException {
         List<String> violations = List.of();
         for (long seed = 0; seed < DEFAULT_SEEDS && violations.isEmpty(); seed++) {

@@ -27,7 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class DatabaseTest {
 
-    private static final int FLIPS = 20_000;
+    private static final int FLIPS = Boolean.getBoolean("nightjar.fullSize") ? 20_000 : 2000;
 
     /** Returns sorted random pairs. */
     private static List<Pair> pairs(Random random, int count, int maxKeyBytes, int maxValueBytes) {
@@ -139,6 +139,7 @@ class DatabaseTest {
 
     @Test
     @Tag("full")
+    @Tag("heavy")
     void corrupt_file_is_read_or_rejected_as_malformed() throws IOException {
         Random random = new Random(7);
         byte[] intact = write(List.of(

@@ -19,15 +19,17 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs a short {@link BackupRound} on members in this JVM that back up to a directory. */
 class BackupRoundsTest {
-    private static final int RESTORES = 24;
+    private static final int RESTORES = Boolean.getBoolean("nightjar.fullSize") ? 24 : 8;
 
     @Test
+    @Tag("heavy")
     void restores_equal_the_model_after_faults(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory)
             throws Exception {
         long seed = Seeds.seed();

@@ -27,6 +27,7 @@ class GatewayCompatTest {
             new ScriptRunner("gateway", false, (server, api) -> new GatewayClient(server.endpoint())::send);
 
     @TestFactory
+    @Tag("ecosystem")
     Stream<DynamicTest> gateway_responses_match_grpc() {
         return ServerKind.selected(ClusterSize.ANY).flatMap(JSON_SCRIPTS::on);
     }

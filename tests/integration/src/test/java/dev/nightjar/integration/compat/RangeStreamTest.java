@@ -25,6 +25,7 @@ import java.util.EnumSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -73,6 +74,7 @@ class RangeStreamTest {
     }
 
     @Test
+    @Tag("heavy")
     void stream_matches_unary_range_for_all_options() {
         fill("a", 150, 20);
         fill("b", 40, 30_000);
@@ -86,8 +88,11 @@ class RangeStreamTest {
                 from -> from.setKey(ByteString.copyFromUtf8("b")),
                 one -> one.setKey(ByteString.copyFromUtf8("b0001")).clearRangeEnd(),
                 none -> none.setKey(ByteString.copyFromUtf8("x")));
+        List<Integer> limits = Boolean.getBoolean("nightjar.fullSize")
+                ? List.of(0, 1, 9, 10, 11, 149, 150, 249, 1000)
+                : List.of(0, 10, 149);
         for (UnaryOperator<RangeRequest.Builder> range : ranges) {
-            for (int limit : List.of(0, 1, 9, 10, 11, 149, 150, 249, 1000)) {
+            for (int limit : limits) {
                 for (int options = 0; options < 16; options++) {
                     RangeRequest request = range.apply(allKeys(RangeRequest.Builder::clone).toBuilder())
                             .setLimit(limit)

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Detects settings that are parsed from a flag but never used. */
-@Tag("full")
+@Tag("operations")
 class UnusedSettingsTest {
     private static final String CONFIG = "dev.nightjar.config.";
 

@@ -35,6 +35,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What the recipes do on every kind of store. */
@@ -296,6 +297,7 @@ abstract class RecipeContract extends RecipeFixture {
     }
 
     @Test
+    @Tag("java-client")
     void what_is_held_or_awaited_takes_no_thread() throws Exception {
         int count = 100;
         int before = Thread.getAllStackTraces().size();

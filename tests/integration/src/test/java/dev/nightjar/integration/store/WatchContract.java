@@ -268,6 +268,7 @@ abstract class WatchContract {
     }
 
     @Test
+    @Tag("java-client")
     void slow_listeners_take_few_threads_and_do_not_delay_a_quick_one() throws Exception {
         try (Backend quiet = withoutFrequentProgress()) {
             int count = 1000;

@@ -18,6 +18,7 @@ import dev.nightjar.integration.driver.ServerKind;
 import dev.nightjar.integration.driver.WatchCall;
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -71,14 +72,16 @@ class WatchCancelTest {
     }
 
     @Test
+    @Tag("heavy")
     void canceled_watches_are_removed_from_the_watcher_gauge() {
+        int watches = Boolean.getBoolean("nightjar.fullSize") ? 1000 : 50;
         try (WatchCall call = WatchCall.open(fresh.api())) {
             var _ = call.createAndAwait(WatchCall.key("foo"));
-            for (int i = 1; i <= 1000; i++) {
+            for (int i = 1; i <= watches; i++) {
                 var _ = call.createAndAwait(WatchCall.key("foo").setWatchId(i));
             }
-            assertThat(ServerHttp.metric(fresh.server(), WATCHERS)).isEqualTo(1001);
-            for (int i = 1; i <= 1000; i++) {
+            assertThat(ServerHttp.metric(fresh.server(), WATCHERS)).isEqualTo(watches + 1);
+            for (int i = 1; i <= watches; i++) {
                 call.cancel(i);
                 assertThat(WireText.of(call.next())).isEqualTo("#" + i + " @1 canceled");
             }

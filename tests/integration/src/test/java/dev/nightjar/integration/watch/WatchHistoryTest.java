@@ -24,6 +24,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -176,9 +177,11 @@ class WatchHistoryTest {
      * reads that revision after registering the watch, so its header may cover events that are still to be delivered.
      */
     @Test
+    @Tag("heavy")
     void first_event_batch_directly_follows_the_created_revision_under_concurrent_writes() throws InterruptedException {
+        int watches = Boolean.getBoolean("nightjar.fullSize") ? 1200 : 300;
         try (BusyWriter writer = new BusyWriter(8, this::putInOneTxn)) {
-            for (int i = 0; i < 1200; i++) {
+            for (int i = 0; i < watches; i++) {
                 try (WatchCall call = WatchCall.open(fresh.api())) {
                     long createdRevision = call.createAndAwait(WatchCall.prefix("k"))
                             .getHeader()

@@ -136,6 +136,7 @@ class RecoveryTest {
     }
 
     @Test
+    @Tag("full")
     void bit_flip_in_synced_data_is_reported_with_file_and_offset() throws IOException {
         try (SegmentLog log = open(files, 600)) {
             for (int revision = 2; revision < 14; revision++) {

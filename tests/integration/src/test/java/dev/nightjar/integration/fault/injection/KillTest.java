@@ -37,6 +37,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -48,7 +49,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  */
 @OnEveryServer(ClusterSize.ONE)
 class KillTest {
-    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 6);
+    private static final int ROUNDS =
+            Integer.getInteger("nightjar.rounds", Boolean.getBoolean("nightjar.fullSize") ? 6 : 4);
     /** On a slow machine more kills land before the background work starts, so extra rounds may be needed. */
     private static final int MAX_ROUNDS = ROUNDS + 100;
     /** Enough to confirm that etcd passes the test too. */
@@ -65,7 +67,12 @@ class KillTest {
     private static final String SMALL_SEGMENTS = "-Dnightjar.test.segment-bytes=65536";
     /** Log messages and their minimum counts over all rounds, as evidence that the kills overlapped background work. */
     private static final Map<String, Integer> MIN_LOG_COUNTS = Map.of(
-            "saved index snapshot", ROUNDS / 4, "saved snapshot", ROUNDS / 4, "finished scheduled compaction", 5);
+            "saved index snapshot",
+            ROUNDS / 4,
+            "saved snapshot",
+            ROUNDS / 4,
+            "finished scheduled compaction",
+            Math.min(ROUNDS - 1, 5));
 
     /** More log lines than a server prints before it is ready. */
     private static final int MAX_STARTUP_LINES = 25;
@@ -92,6 +99,7 @@ class KillTest {
 
     @Test
     @Timeout(value = 20, unit = TimeUnit.MINUTES)
+    @Tag("heavy")
     void no_acknowledged_write_is_lost() {
         try {
             int rounds = fresh.kind().isNightjar() ? ROUNDS : ETCD_ROUNDS;

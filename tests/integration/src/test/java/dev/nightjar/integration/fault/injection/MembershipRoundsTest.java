@@ -24,6 +24,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.random.RandomGenerator;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -48,13 +49,15 @@ class MembershipRoundsTest {
 
     static LongStream seeds() {
         long first = Seeds.seed() / 2;
-        int rounds = Integer.getInteger("nightjar.rounds", 2 * VOTERS.size());
+        int rounds =
+                Integer.getInteger("nightjar.rounds", Boolean.getBoolean("nightjar.fullSize") ? 2 * VOTERS.size() : 4);
         return LongStream.range(first, first + Math.ceilDiv(rounds, 2));
     }
 
     @ParameterizedTest
     @MethodSource("seeds")
     @Timeout(300)
+    @Tag("heavy")
     void client_histories_are_consistent_when_a_partition_interrupts_a_membership_change(long seed) throws Exception {
         ClusterSettings settings = ClusterSettings.of(VOTERS.get(Math.floorMod(seed, VOTERS.size())))
                 .with("election-timeout", "" + ClusterRound.ELECTION_TIMEOUT_MILLIS)
