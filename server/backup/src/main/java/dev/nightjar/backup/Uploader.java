@@ -248,6 +248,11 @@ public final class Uploader implements AutoCloseable {
         return active && !forks.error().isEmpty();
     }
 
+    /** Returns whether a listing, a base or a deletion is due or in progress. */
+    boolean isMaintaining() {
+        return probing || !bases.isIdle(); // in this order, because a probe may end by waking that thread
+    }
+
     public long uploadedBytes() {
         return uploadedBytes.get();
     }
@@ -425,10 +430,10 @@ public final class Uploader implements AutoCloseable {
         probing = true; // first, so that a shutdown waits for it
         progress.advance(positionAt(from.history(), end));
         forks.probe(from.history(), false);
-        probing = false;
         if (!range.isEmpty() && (deltasUntilListing.decrementAndGet() <= 0 || bytesUntilListing.get() <= 0)) {
             bases.wake();
         }
+        probing = false;
     }
 
     private void put(String name, byte[] content) throws IOException {

@@ -4,13 +4,13 @@
  */
 package dev.nightjar.backup;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.base.Supervisor;
 import dev.nightjar.fs.FileErrors;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
@@ -31,7 +31,6 @@ final class Worker {
     private final Thread thread;
     private final Task task;
     private final Duration retryDelay;
-    private final Semaphore wakeups = new Semaphore(0);
     private final CountDownLatch hurried = new CountDownLatch(1);
     private final CountDownLatch stopped = new CountDownLatch(1);
     private final AtomicLong failures = new AtomicLong();
@@ -40,6 +39,12 @@ final class Worker {
     private volatile long failingSinceNanos;
     private long attemptNanos;
     private long loggedNanos;
+
+    @GuardedBy("this")
+    private boolean woken;
+
+    @GuardedBy("this")
+    private boolean waiting;
 
     @FunctionalInterface
     interface Task {
@@ -61,10 +66,14 @@ final class Worker {
         thread.start();
     }
 
-    void wake() {
-        if (wakeups.availablePermits() == 0) {
-            wakeups.release();
-        }
+    synchronized void wake() {
+        woken = true;
+        notifyAll();
+    }
+
+    /** Returns whether the task has succeeded since the last {@link #wake}, and is not running. */
+    synchronized boolean isIdle() {
+        return waiting && !woken;
     }
 
     private void run() {
@@ -74,7 +83,7 @@ final class Worker {
                     attemptNanos = System.nanoTime();
                     long delayNanos = task.run();
                     onSuccess();
-                    var _ = wakeups.tryAcquire(delayNanos, TimeUnit.NANOSECONDS);
+                    awaitWake(delayNanos);
                 } catch (IOException | RuntimeException e) {
                     backOff(e);
                 }
@@ -82,6 +91,18 @@ final class Worker {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
+    }
+
+    private synchronized void awaitWake(long timeoutNanos) throws InterruptedException {
+        long startNanos = System.nanoTime();
+        waiting = true;
+        long remainingNanos = timeoutNanos;
+        while (!woken && remainingNanos > 0) {
+            TimeUnit.NANOSECONDS.timedWait(this, remainingNanos);
+            remainingNanos = timeoutNanos - (System.nanoTime() - startNanos);
+        }
+        waiting = false;
+        woken = false;
     }
 
     /** Records a failure and waits for the next attempt. Worker thread only. */

@@ -120,12 +120,24 @@ abstract class ArchiveFixture implements Restore.Listener {
         return newUploader(source, Duration.ofMillis(5));
     }
 
-    /** Returns an active uploader that has caught up. */
+    /** Returns an active uploader that has caught up, deleted what has expired, and uploaded a base if one is due. */
     final Uploader start(TestMember source) throws IOException {
+        Uploader uploader = catchUp(source);
+        awaitMaintenance(uploader);
+        awaitBackup(uploader, source);
+        return uploader;
+    }
+
+    /** Returns an active uploader that has caught up, but may still be listing, deleting or uploading a base. */
+    final Uploader catchUp(TestMember source) throws IOException {
         Uploader uploader = newUploader(source);
         uploader.activate();
         awaitBackup(uploader, source);
         return uploader;
+    }
+
+    private static void awaitMaintenance(Uploader uploader) {
+        await(() -> assertThat(uploader.isMaintaining()).isFalse());
     }
 
     static void awaitBackup(Uploader uploader, TestMember source) {
@@ -138,30 +150,16 @@ abstract class ArchiveFixture implements Restore.Listener {
         });
     }
 
-    /** Uploads a base the first time, and later what has changed: one delta, unless that is large. */
+    /** Uploads what has changed (one delta, unless that is large) and a base if one is due, and deletes old files. */
     final void backUp(TestMember source) throws IOException {
         start(source).close();
     }
 
-    /** Runs an uploader until it has deleted what has expired, and has uploaded a base if one is due. */
-    final void inspect(TestMember source) throws IOException {
-        try (Uploader uploader = start(source)) {
-            inspect(uploader);
-        }
-    }
-
+    /** Makes an active uploader list the archive again, and waits for what follows from that. */
     final void inspect(Uploader uploader) {
-        // Each activation causes a round of two listings, which starts when the previous round has ended.
-        long listings = listings();
-        await(() -> {
-            uploader.deactivate();
-            uploader.activate();
-            assertThat(listings()).isGreaterThan(listings + 4);
-        });
-    }
-
-    private long listings() {
-        return faults.requests().stream().filter("list"::equals).count();
+        uploader.deactivate();
+        uploader.activate();
+        awaitMaintenance(uploader);
     }
 
     /** Puts a value and backs it up. Returns the revision. */
@@ -173,13 +171,11 @@ abstract class ArchiveFixture implements Restore.Listener {
 
     /** Adds a delta, and then a base at the same revision when one is due. Returns that base. */
     final Catalog.Entry addBase(TestMember source) throws IOException {
-        long revision = putAndBackUp(source, "before a base");
+        putAndBackUp(source, "before a base");
         advanceClock(BASE_INTERVAL);
         Predicate<Catalog.Entry> isNew =
                 base -> base.isComplete() && base.upload().millis() == clock.get();
-        try (Uploader _ = start(source)) {
-            await(() -> assertThat(bases()).as("a base at %d", revision).anyMatch(isNew));
-        }
+        backUp(source);
         return bases().stream().filter(isNew).findFirst().orElseThrow();
     }
 

@@ -30,19 +30,19 @@ class ExpiryTest extends ArchiveFixture {
         List<Path> all = files();
 
         setClock(second, RETENTION.minusMillis(1));
-        inspect(member);
+        backUp(member);
         assertThat(files()).isEqualTo(all);
         assertRestoresFrom(first);
 
         setClock(second, RETENTION);
-        inspect(member);
+        backUp(member);
         assertThat(bases()).containsExactly(second, third);
         assertThat(deltas()).hasSize(1);
         assertRestoresFrom(second.upload().revision());
         assertRestoreFails(RestoreTarget.ofRevision(first)).hasMessageContaining("it starts at");
 
         setClock(third, RETENTION.multipliedBy(100));
-        inspect(member);
+        backUp(member);
         assertThat(files()).containsExactly(file(third));
         assertRestores(RestoreTarget.LATEST);
     }
@@ -74,7 +74,7 @@ class ExpiryTest extends ArchiveFixture {
         for (int i = 0; i < 2; i++) {
             advanceClock(RETENTION.multipliedBy(2));
             int before = faults.faults();
-            try (Uploader _ = start(member)) {
+            try (Uploader _ = catchUp(member)) {
                 await(() -> assertThat(faults.faults()).isGreaterThan(before));
             }
         }
@@ -85,7 +85,7 @@ class ExpiryTest extends ArchiveFixture {
 
         faults.heal();
         member.put("key", "2");
-        inspect(member);
+        backUp(member);
         assertThat(bases()).filteredOn(base -> !base.isComplete()).isEmpty();
         assertThat(files()).containsAll(chain);
     }
@@ -99,7 +99,7 @@ class ExpiryTest extends ArchiveFixture {
         Files.write(file(damaged), new byte[] {1});
 
         setClock(damaged, RETENTION);
-        inspect(member);
+        backUp(member);
 
         assertThat(bases()).containsExactly(intact, newest);
         assertRestoresFrom(first);
@@ -111,7 +111,7 @@ class ExpiryTest extends ArchiveFixture {
         Files.write(file(bases().getFirst()), new byte[] {1});
 
         advanceClock(RETENTION);
-        inspect(member);
+        backUp(member);
 
         assertRestores(RestoreTarget.LATEST);
     }
@@ -133,7 +133,7 @@ class ExpiryTest extends ArchiveFixture {
         kept.add(file(addBase(member)));
 
         advanceClock(RETENTION.multipliedBy(2));
-        inspect(member);
+        backUp(member);
 
         assertThat(files()).containsExactlyInAnyOrderElementsOf(kept);
         assertThat(catalog().foreignFiles()).isEqualTo(3);
@@ -150,14 +150,14 @@ class ExpiryTest extends ArchiveFixture {
         addBase(member);
 
         advanceClock(RETENTION);
-        inspect(member);
+        backUp(member);
         assertThat(bases()).contains(shared);
         assertThat(deltas()).hasSize(2);
         assertRestores(copy, catalog().branches().getFirst(), RestoreTarget.LATEST);
 
-        inspect(copy); // takes a base
+        backUp(copy); // takes a base
         advanceClock(RETENTION);
-        inspect(member);
+        backUp(member);
         assertThat(bases()).hasSize(2).doesNotContain(shared);
         assertRestores(member, catalog().branches().getFirst(), RestoreTarget.LATEST);
         assertRestores(copy, catalog().branches().getLast(), RestoreTarget.LATEST);
@@ -171,7 +171,7 @@ class ExpiryTest extends ArchiveFixture {
         faults.block("open .*part");
 
         member.put("key", "2");
-        start(member);
+        catchUp(member);
 
         await(() -> assertThat(faults.faults()).isPositive());
         assertRestores(RestoreTarget.LATEST);

@@ -102,7 +102,7 @@ class FormatTest extends ArchiveFixture {
         advanceClock(Duration.ofMinutes(1));
         TestMember resumed = resume("resumed");
         putAndBackUp(resumed, "1");
-        inspect(resumed);
+        backUp(resumed);
         putAndBackUp(resumed, "2");
 
         assertThat(bases()).hasSize(2);

@@ -314,7 +314,7 @@ class RestoreTest extends ArchiveFixture {
         RestoreTarget beforeLast = new RestoreTarget(0, clock.get());
         advanceClock(BASE_INTERVAL.negated());
         faults.fail("put .*base");
-        backUp(member);
+        catchUp(member).close();
         faults.heal();
         member.renew(1);
 

@@ -421,7 +421,7 @@ class UploaderTest extends ArchiveFixture {
         advanceClock(BASE_INTERVAL.multipliedBy(-2));
         putAndBackUp(member, "2");
 
-        inspect(member);
+        backUp(member);
 
         assertThat(bases()).hasSize(1);
     }
@@ -477,7 +477,7 @@ class UploaderTest extends ArchiveFixture {
         RestoreTarget retained = RestoreTarget.ofRevision(putAndBackUp(member, "4"));
 
         advanceClock(RETENTION.minusMillis(20));
-        inspect(member);
+        backUp(member);
 
         assertRestores(retained);
         assertRestores(new RestoreTarget(0, clock.get() - RETENTION.toMillis() + 20));
@@ -543,11 +543,11 @@ class UploaderTest extends ArchiveFixture {
         for (int i = 0; i < 3; i++) {
             putAndBackUp(member, "value" + i);
         }
-        inspect(member);
+        backUp(member);
         assertThat(bases()).hasSize(1);
 
         putAndBackUp(member, "last");
-        inspect(member);
+        backUp(member);
 
         assertThat(bases()).hasSize(2);
     }
@@ -559,11 +559,11 @@ class UploaderTest extends ArchiveFixture {
         member.putMany(baseKeys);
         backUp(member);
         member.putMany(12);
-        inspect(member);
+        backUp(member);
         assertThat(bases()).hasSize(1);
 
         member.putMany(12);
-        inspect(member);
+        backUp(member);
 
         assertThat(bases()).hasSize(2);
     }
