@@ -5,6 +5,7 @@
 package dev.nightjar.integration.check;
 
 import dev.nightjar.integration.check.WatchRule.HeaderRevision;
+import dev.nightjar.integration.check.WatchRule.PreviousValue;
 import dev.nightjar.integration.check.WatchRule.Reliable;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -17,11 +18,13 @@ public enum WatchChecks {
 
     /**
      * The rules that etcd satisfies. It violates {@code HeaderRevision} for a watcher that is more than 1,000 revisions
-     * behind, and its created response can have the revision of an event that follows.
+     * behind, and its created response can have the revision of an event that follows. It also omits previous values
+     * from the events that are queued while a watch is being created or canceled.
      */
     ETCD(WatchRule.ALL.stream()
             .filter(rule -> !(rule instanceof HeaderRevision))
             .map(rule -> rule instanceof Reliable ? new Reliable(false) : rule)
+            .map(rule -> rule instanceof PreviousValue ? new PreviousValue(false) : rule)
             .toList());
 
     /** Limits the failure message, because a faulty watch tends to cause a violation for every event. */

@@ -27,7 +27,7 @@ interface WatchRule {
             new HeaderRevision(),
             new Filtered(),
             new Content(),
-            new PreviousValue());
+            new PreviousValue(true));
 
     /** Describes each violation of this rule by {@code log}, given the writes in {@code history}. */
     List<String> violations(WatchLog log, History history);
@@ -291,14 +291,16 @@ interface WatchRule {
     /**
      * An event has a previous key-value only if the watch requested it, and it is the state immediately before the
      * event. It may be omitted only at or below the compacted revision.
+     *
+     * @param required false if it may be omitted from any event
      */
-    final class PreviousValue implements WatchRule {
+    record PreviousValue(boolean required) implements WatchRule {
         @Override
         public List<String> violations(WatchLog log, History history) {
             List<String> violations = new ArrayList<>();
             for (Event event : log.events()) {
                 if (!event.hasPrevKv()) {
-                    if (log.request().getPrevKv() && requiresPrevKv(event, history)) {
+                    if (required && log.request().getPrevKv() && requiresPrevKv(event, history)) {
                         violations.add("missing previous value: " + WireText.of(event));
                     }
                 } else if (!log.request().getPrevKv()) {

@@ -132,7 +132,7 @@ class RandomWatchTest {
     /**
      * Creates a watch client. On Nightjar it sends progress requests. On etcd it relies on periodic notifications only,
      * because created responses bypass etcd's event queue: a stream-wide progress response can follow the creation of a
-     * watch that it does not cover. An etcd follower may also omit a previous value that was compacted in the meantime.
+     * watch that it does not cover.
      */
     private WatchClient client(String endpoint, RandomGenerator random) {
         List<WatchCreateRequest> watches = watches(random);
@@ -144,7 +144,6 @@ class RandomWatchTest {
                         watches.stream()
                                 .map(watch -> watch.toBuilder()
                                         .setProgressNotify(true)
-                                        .setPrevKv(watch.getPrevKv() && fresh.kind() == ServerKind.ETCD)
                                         .build())
                                 .toList());
     }
