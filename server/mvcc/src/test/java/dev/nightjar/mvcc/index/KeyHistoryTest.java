@@ -51,7 +51,7 @@ class KeyHistoryTest {
                 list.setAddress(list.changes.floorKey(list.anyRevision()), random.nextLong() >> random.nextInt(64));
             }
             list.id = history.defragment(list.id, list.anyRevision());
-            if (i % operationsPerDrop == 0) {
+            if (i % Math.min(operationsPerDrop, operations * 2 / 5) == 0) {
                 list.check();
                 list.dropBelow(list.anyRevision());
             }

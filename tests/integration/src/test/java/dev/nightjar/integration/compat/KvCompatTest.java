@@ -22,10 +22,8 @@ class KvCompatTest {
             new ScriptRunner("compat", true, (server, api) -> new ScriptClient(api)::send);
 
     @TestFactory
-    @Tag("heavy")
     Stream<DynamicTest> nightjar_returns_the_recorded_responses() {
-        return ServerKind.selected(
-                        Boolean.getBoolean("nightjar.fullSize") ? ClusterSize.ONE_AND_THREE : ClusterSize.ANY)
+        return ServerKind.selected(ClusterSize.ONE_AND_THREE)
                 .filter(ServerKind::isNightjar)
                 .flatMap(GRPC_SCRIPTS::on);
     }

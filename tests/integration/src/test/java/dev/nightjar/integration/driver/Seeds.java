@@ -31,6 +31,7 @@ public final class Seeds {
 
     /** Returns the command that reruns a test with this seed, for failure messages. */
     public static String replayCommand(Class<?> test, long seed) {
-        return "replay: ./check --test %s -D%s=%d".formatted(test.getSimpleName(), PROPERTY, seed);
+        return "replay: ./check --test %s -D%s=%d".formatted(test.getSimpleName(), PROPERTY, seed)
+                + (Boolean.getBoolean("nightjar.fullSize") ? " -Dnightjar.fullSize=true" : "");
     }
 }

@@ -8,7 +8,6 @@ import dev.nightjar.integration.check.History;
 import dev.nightjar.integration.driver.Seeds;
 import dev.nightjar.testkit.LocalCluster;
 import java.util.function.LongFunction;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs a fixed list of {@link ClusterRound}s on three voters and a read replica in this JVM. */
@@ -16,7 +15,6 @@ class ReplicaRoundsTest {
     private static final long FIRST_SEED = Seeds.seed(0);
 
     @Test
-    @Tag("heavy")
     void client_histories_on_a_read_replica_are_consistent_when_it_or_the_leader_fails() throws Exception {
         History history = new History();
         try (LocalCluster members = LocalCluster.start(ClusterRoundsTest.settings(true));
@@ -25,10 +23,8 @@ class ReplicaRoundsTest {
             LongFunction<ClusterRound> round =
                     i -> new ClusterRound(ReplicaRoundsTest.class, cluster, history, FIRST_SEED + i);
             round.apply(0).runCatchUp(replica);
-            if (Boolean.getBoolean("nightjar.fullSize")) {
-                round.apply(1).run(Fault.KILL, replica);
-                round.apply(2).run(Fault.PAUSE, replica);
-            }
+            round.apply(1).run(Fault.KILL, replica);
+            round.apply(2).run(Fault.PAUSE, replica);
             round.apply(3).run(Fault.ISOLATED, members.leader());
         }
     }
