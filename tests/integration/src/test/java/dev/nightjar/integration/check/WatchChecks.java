@@ -6,7 +6,6 @@ package dev.nightjar.integration.check;
 
 import dev.nightjar.integration.check.WatchRule.HeaderRevision;
 import dev.nightjar.integration.check.WatchRule.PreviousValue;
-import dev.nightjar.integration.check.WatchRule.Reliable;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -23,7 +22,6 @@ public enum WatchChecks {
      */
     ETCD(WatchRule.ALL.stream()
             .filter(rule -> !(rule instanceof HeaderRevision))
-            .map(rule -> rule instanceof Reliable ? new Reliable(false) : rule)
             .map(rule -> rule instanceof PreviousValue ? new PreviousValue(false) : rule)
             .toList());
 
@@ -40,8 +38,9 @@ public enum WatchChecks {
     /** Returns the violations of one watch, each prefixed with the name of its rule. */
     public List<String> violations(WatchLog log, History history) {
         List<String> found = new ArrayList<>();
+        WatchLog checked = this == ETCD ? log.createdBeforeFirstEvent() : log;
         for (WatchRule rule : rules) {
-            for (String violation : rule.violations(log, history)) {
+            for (String violation : rule.violations(checked, history)) {
                 found.add(rule.getClass().getSimpleName() + ": " + violation);
             }
         }

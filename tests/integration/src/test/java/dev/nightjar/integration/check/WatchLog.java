@@ -77,6 +77,20 @@ public final class WatchLog {
                 .orElse(Long.MAX_VALUE);
     }
 
+    /** Returns a copy whose created response has a revision below that of the first event. */
+    WatchLog createdBeforeFirstEvent() {
+        long latest =
+                batches().isEmpty() ? Long.MAX_VALUE : batches().getFirst().firstRevision() - 1;
+        WatchLog copy = new WatchLog(request);
+        for (Delivery delivery : deliveries) {
+            copy.add(
+                    delivery instanceof Delivery.Created(long revision)
+                            ? new Delivery.Created(Math.min(revision, latest))
+                            : delivery);
+        }
+        return copy;
+    }
+
     /**
      * Returns the highest revision covered by an event or a progress notification, or the revision before the start if
      * there is none.

@@ -21,7 +21,7 @@ interface WatchRule {
             new Ordered(),
             new Unique(),
             new Atomic(),
-            new Reliable(true),
+            new Reliable(),
             new Resumable(),
             new Bookmarkable(),
             new HeaderRevision(),
@@ -125,19 +125,12 @@ interface WatchRule {
         }
     }
 
-    /**
-     * The delivered events are exactly the matching events from the start revision to the last known revision.
-     *
-     * @param exactStart false if a watch without a start revision may begin before its created response's revision
-     */
-    record Reliable(boolean exactStart) implements WatchRule {
+    /** The delivered events are exactly the matching events from the start revision to the last known revision. */
+    final class Reliable implements WatchRule {
         @Override
         public List<String> violations(WatchLog log, History history) {
             List<Event> actual = log.events();
             long start = log.startRevision();
-            if (!exactStart && log.request().getStartRevision() == 0 && !actual.isEmpty()) {
-                start = Math.min(start, actual.getFirst().getKv().getModRevision());
-            }
             List<Event> expected =
                     history.between(start, Math.max(start - 1, log.lastDeliveredRevision()), log.eventFilter());
             for (int i = 0; i < Math.max(expected.size(), actual.size()); i++) {

@@ -134,6 +134,14 @@ class WatchRuleTest {
     }
 
     @Test
+    void etcd_may_start_before_its_created_response_but_not_skip_an_event() {
+        assertThat(violatedRules(WatchChecks.ETCD, created(2), batch(2, 3), progress(3)))
+                .isEmpty();
+        assertThat(violatedRules(WatchChecks.ETCD, created(2), batch(2), batch(4)))
+                .containsExactly("Reliable");
+    }
+
+    @Test
     void resumable_detects_a_late_start() {
         request.setStartRevision(2);
         assertThat(violatedRules(created(6), batch(4, 5))).contains("Resumable");
@@ -240,9 +248,13 @@ class WatchRuleTest {
 
     /** Returns the distinct names of the rules that the deliveries violate. */
     private List<String> violatedRules(Delivery... deliveries) {
+        return violatedRules(WatchChecks.ALL, deliveries);
+    }
+
+    private List<String> violatedRules(WatchChecks checks, Delivery... deliveries) {
         WatchLog log = new WatchLog(request.build());
         Arrays.asList(deliveries).forEach(log::add);
-        return WatchChecks.ALL.violations(log, history).stream()
+        return checks.violations(log, history).stream()
                 .map(violation -> violation.substring(0, violation.indexOf(':')))
                 .distinct()
                 .toList();
