@@ -37,6 +37,12 @@ public final class ConnectionAccount {
     /** The most that such a connection may add at once; enough for the metrics. */
     private static final long MAX_ESSENTIAL_GROWTH_BYTES = 1 << 20;
 
+    /**
+     * A new connection can always make one call of this size, such as a login, because a flood can use up the reserve for
+     * those until the next eviction. The limit on new connections bounds the sum.
+     */
+    private static final long MAX_FIRST_CALL_BYTES = 4 * CALL_BYTES;
+
     /** The time that a new connection gets for its TLS handshake, and again after its first request. */
     private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(4);
 
@@ -245,6 +251,13 @@ public final class ConnectionAccount {
 
     /** Charges a new call. Returns false if the call must be rejected. */
     public boolean tryOpenCall(long bytes) {
+        if (!closed && !admitted && calls.amount == 0 && bytes <= MAX_FIRST_CALL_BYTES) {
+            if (bytes > pool.available(this, Resource.HEAP, Use.CALLS, Priority.UNRESERVED)) {
+                pool.onOverdraft(this, Resource.HEAP, Use.CALLS);
+            }
+            calls.set(bytes);
+            return true;
+        }
         return closed || tryResize(calls, calls.amount + bytes);
     }
 

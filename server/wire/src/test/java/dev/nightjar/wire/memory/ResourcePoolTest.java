@@ -367,6 +367,19 @@ class ResourcePoolTest {
         assertThat(pool.used(Resource.HEAP, Use.CALLS)).isLessThan(16 * MIB);
     }
 
+    @Test
+    void new_connection_can_make_one_small_call_while_the_reserve_for_logins_is_used_up() {
+        Peer login = new Peer("login", 1);
+        Peer admitted = new Peer("admitted", 2);
+        admitted.account.admit();
+        pool.setServerUse(Resource.HEAP, Use.STATE, 31 * MIB);
+
+        assertThat(login.account.tryOpenCall(16 * KIB)).isFalse();
+        assertThat(login.account.tryOpenCall(3 * KIB)).isTrue();
+        assertThat(login.account.tryOpenCall(3 * KIB)).isFalse();
+        assertThat(admitted.account.tryOpenCall(3 * KIB)).isFalse();
+    }
+
     /** The state holds the missing memory, so the evictor tries every caller without credentials. */
     @ParameterizedTest
     @CsvSource({"1, 500, false", "2, 500, true", "1, 6000, true"})
