@@ -10,18 +10,29 @@ import dev.nightjar.proto.etcdserverpb.AuthenticateResponse;
 import io.grpc.Status;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** The auth token for one member. Concurrent requests share one call of Authenticate. Thread-safe. */
 public final class Login {
+    /** The server hashes a wrong password too, so after these attempts it is asked only once in each interval. */
+    private static final int MAX_IMMEDIATE_REFUSALS = 3;
+
+    private static final long REFUSAL_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     private final Credentials credentials;
 
     /** Null if a login is needed; empty if authentication is disabled or there are no credentials. */
     @GuardedBy("this")
     private @Nullable CompletableFuture<String> token;
 
-    private volatile boolean refused;
+    @GuardedBy("this")
+    private long attemptNanos;
+
+    /** The number of consecutive attempts at which the server has refused the password. */
+    private final AtomicInteger refusals = new AtomicInteger();
 
     public Login(Credentials credentials) {
         this.credentials = credentials;
@@ -36,13 +47,15 @@ public final class Login {
 
     /** Returns whether the server has refused the password at the last attempt. */
     public boolean isRefused() {
-        return refused;
+        return refusals.get() > 0;
     }
 
-    /** Returns the token, and logs in if there is none. */
+    /** Returns the token, and logs in if there is none. A repeated refusal may be the result of a recent attempt. */
     public synchronized CompletableFuture<String> token(
-            Function<AuthenticateRequest, CompletableFuture<Rpc.Response>> authenticate) {
-        if (token == null || token.isCompletedExceptionally()) {
+            long nowNanos, Function<AuthenticateRequest, CompletableFuture<Rpc.Response>> authenticate) {
+        boolean mayRetry = refusals.get() < MAX_IMMEDIATE_REFUSALS || nowNanos - attemptNanos >= REFUSAL_INTERVAL_NANOS;
+        if (token == null || (token.isCompletedExceptionally() && mayRetry)) {
+            attemptNanos = nowNanos;
             var password = (Credentials.Password) credentials;
             var request =
                     AuthenticateRequest.newBuilder().setName(password.user()).setPassword(password.password());
@@ -52,7 +65,7 @@ public final class Login {
     }
 
     private String tokenOf(Rpc.@Nullable Response response, @Nullable Throwable failure) {
-        refused = false;
+        int before = refusals.getAndSet(0);
         if (response != null) {
             return Rpc.parse(AuthenticateResponse.parser(), response.message()).getToken();
         }
@@ -60,7 +73,7 @@ public final class Login {
         if (Errors.AUTH_NOT_ENABLED.equals(error.status().getDescription())) {
             return "";
         }
-        refused = !Errors.isTransient(error.status());
+        refusals.set(Errors.isTransient(error.status()) ? 0 : Math.min(before + 1, MAX_IMMEDIATE_REFUSALS));
         throw error;
     }
 

@@ -16,9 +16,16 @@ import java.util.Map;
  * @param requireLeader whether a member without a leader rejects the request, or ends its stream
  * @param maxResponseBytes a remote call fails instead of receiving a larger message
  * @param maxSilenceNanos the longest pause between the responses of a healthy stream
+ * @param deadlineNanos the time after which both ends abandon a remote call; {@link Long#MAX_VALUE} for none
  */
 public record Request(
-        String method, byte[] message, Kind kind, boolean requireLeader, int maxResponseBytes, long maxSilenceNanos) {
+        String method,
+        byte[] message,
+        Kind kind,
+        boolean requireLeader,
+        int maxResponseBytes,
+        long maxSilenceNanos,
+        long deadlineNanos) {
     /** Determines which failures are retried. */
     public enum Kind {
         /** One response; repeating the request is harmless. */
@@ -58,15 +65,20 @@ public record Request(
                 kind,
                 requireLeader,
                 Integer.MAX_VALUE,
+                Long.MAX_VALUE,
                 Long.MAX_VALUE);
     }
 
     public Request withMaxResponseBytes(int bytes) {
-        return new Request(method, message, kind, requireLeader, bytes, maxSilenceNanos);
+        return new Request(method, message, kind, requireLeader, bytes, maxSilenceNanos, deadlineNanos);
     }
 
     public Request withMaxSilence(Duration silence) {
-        return new Request(method, message, kind, requireLeader, maxResponseBytes, silence.toNanos());
+        return new Request(method, message, kind, requireLeader, maxResponseBytes, silence.toNanos(), deadlineNanos);
+    }
+
+    public Request withDeadline(Duration timeout) {
+        return new Request(method, message, kind, requireLeader, maxResponseBytes, maxSilenceNanos, timeout.toNanos());
     }
 
     /** Returns the headers of a call. The token is empty if there is none. */

@@ -109,7 +109,7 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout) {
 
     /** Returns the token for a member, which is empty if none is needed. Logs in if necessary. */
     public CompletableFuture<String> token(CallTransport member, boolean requireLeader) {
-        return member.login().token(message -> {
+        return member.login().token(scheduler().nanoTime(), message -> {
             Operation login = new Operation(
                     Request.of(AuthGrpc.getAuthenticateMethod(), message, Request.Kind.IDEMPOTENT, requireLeader));
             login.send(member, "", login::fail);

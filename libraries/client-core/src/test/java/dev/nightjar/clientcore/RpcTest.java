@@ -144,18 +144,32 @@ class RpcTest {
                 .hasSize(4);
     }
 
+    @Test
+    void refused_password_is_sent_three_times_and_then_once_a_second() {
+        member.refusesLogins = true;
+        for (int i = 0; i < 100; i++) {
+            assertThatThrownBy(() -> rpc.call(READ)).hasMessageContaining("authentication failed");
+        }
+        assertThat(member.logins).isEqualTo(3);
+
+        member.refusesLogins = false;
+        clock.advance(ofSeconds(1));
+        var _ = rpc.call(READ);
+    }
+
     private static Request request(Request.Kind kind) {
         return Request.of(KVGrpc.getTxnMethod(), TxnRequest.getDefaultInstance(), kind, true);
     }
 
     private record Attempt(Duration time, String token) {}
 
-    /** Accepts every login, and every request once its script has ended. */
+    /** Accepts logins, and every request once its script has ended. */
     private final class Member implements Router, CallTransport {
         final Queue<Call> script = new ArrayDeque<>();
         final List<Attempt> attempts = new ArrayList<>();
         private final Login login = new Login(new Credentials.Password("user", "password"));
-        private int logins;
+        int logins;
+        boolean refusesLogins;
 
         void fail(int times, Status error) {
             for (int i = 0; i < times; i++) {
@@ -173,7 +187,9 @@ class RpcTest {
         public Call start(Request request, Map<String, String> headers) {
             if (request.method().endsWith("/Authenticate")) {
                 var response = AuthenticateResponse.newBuilder().setToken(Integer.toString(++logins));
-                return new ScriptedCall(response.build().toByteArray(), Status.OK, true);
+                return refusesLogins
+                        ? new ScriptedCall(null, Status.INVALID_ARGUMENT.withDescription("authentication failed"), true)
+                        : new ScriptedCall(response.build().toByteArray(), Status.OK, true);
             }
             attempts.add(new Attempt(clock.elapsed(), headers.getOrDefault("token", "")));
             return script.isEmpty() ? new ScriptedCall(new byte[0], Status.OK, true) : script.remove();

@@ -124,11 +124,13 @@ final class RemoteCall implements Call {
                             case STREAM -> MethodType.SERVER_STREAMING;
                             case KEEP_ALIVE, BIDI_STREAM, WATCH, SHARED_WATCH -> MethodType.BIDI_STREAMING;
                         });
-        call = channel.newCall(
-                method.build(),
-                CallOptions.DEFAULT
-                        .withMaxInboundMessageSize(request.maxResponseBytes())
-                        .withStreamTracerFactory(new Tracers(onData)));
+        CallOptions options = CallOptions.DEFAULT
+                .withMaxInboundMessageSize(request.maxResponseBytes())
+                .withStreamTracerFactory(new Tracers(onData));
+        if (request.deadlineNanos() != Long.MAX_VALUE) {
+            options = options.withDeadlineAfter(request.deadlineNanos(), TimeUnit.NANOSECONDS);
+        }
+        call = channel.newCall(method.build(), options);
     }
 
     Request.Kind kind() {

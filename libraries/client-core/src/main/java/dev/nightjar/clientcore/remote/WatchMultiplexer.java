@@ -130,7 +130,7 @@ final class WatchMultiplexer {
         shared = first.kind() == Request.Kind.SHARED_WATCH;
         call = starter.apply(
                 Request.of(WatchGrpc.getWatchMethod(), PROGRESS, Request.Kind.BIDI_STREAM, first.requireLeader())
-                        .withMaxResponseBytes(Call.MAX_WATCH_BYTES)
+                        .withMaxResponseBytes(Math.min(first.maxResponseBytes(), Call.MAX_WATCH_BYTES))
                         .withMaxSilence(TICK.multipliedBy(2)));
         ticker = threads.repeat(this::tick, TICK.toNanos());
     }
@@ -178,7 +178,7 @@ final class WatchMultiplexer {
 
     /** Returns what to ask the server for. The reader of the watcher drops the responses that it did not want. */
     private WatchCreateRequest adapt(WatchCreateRequest wanted) {
-        WatchCreateRequest.Builder create = wanted.toBuilder().setFragment(true);
+        WatchCreateRequest.Builder create = wanted.toBuilder();
         if (shared && wanted.getStartRevision() > revision) {
             create.clearStartRevision(); // one that is in the future would make etcd ignore all progress requests
         }

@@ -61,6 +61,10 @@ final class Messages {
         return new Messages(namespace.concat(ByteString.copyFromUtf8(prefix)));
     }
 
+    int namespaceBytes() {
+        return namespace.size();
+    }
+
     /** An empty key stays empty, so that the server rejects it in every namespace. */
     private ByteString key(Bytes key) {
         return key.isEmpty() ? ByteString.EMPTY : namespace.concat(wrap(key));
@@ -255,11 +259,11 @@ final class Messages {
                 entry.getLease());
     }
 
-    private static Bytes bytes(ByteString bytes) {
+    static Bytes bytes(ByteString bytes) {
         return bytes.isEmpty() ? Bytes.EMPTY : Bytes.of(bytes.asReadOnlyByteBuffer());
     }
 
-    private static ByteString wrap(Bytes bytes) {
+    static ByteString wrap(Bytes bytes) {
         return UnsafeByteOperations.unsafeWrap(bytes.toByteArray()); // the array is a private copy
     }
 

@@ -10,6 +10,7 @@ import dev.nightjar.Op;
 import dev.nightjar.Result;
 import dev.nightjar.Scan;
 import dev.nightjar.clientcore.Errors;
+import dev.nightjar.clientcore.PageRange;
 import dev.nightjar.clientcore.Request;
 import dev.nightjar.clientcore.Rpc;
 import dev.nightjar.clientcore.RpcException;
@@ -17,6 +18,9 @@ import dev.nightjar.proto.etcdserverpb.KVGrpc;
 import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import java.util.Iterator;
 import java.util.List;
+import java.util.NoSuchElementException;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Consecutive entries of a range, from which the rest can be read at the same revision. Immutable.
@@ -37,7 +41,10 @@ final class Page implements Scan {
     private final Result.Range result;
     private final int bytes;
 
-    private Page(Rpc rpc, Messages messages, Op.Range read, byte[] message) {
+    /** Null if this is the last page. */
+    private final @Nullable PageRange rest;
+
+    private Page(Rpc rpc, Messages messages, Op.Range read, PageRange keys, byte[] message) {
         this.rpc = rpc;
         this.messages = messages;
         this.read = read;
@@ -46,6 +53,7 @@ final class Page implements Scan {
                 response,
                 read.revision() > 0 ? read.revision() : response.getHeader().getRevision());
         bytes = message.length;
+        rest = keys.next(response, messages.namespaceBytes());
     }
 
     static Page first(Rpc rpc, Messages messages, Op.Range read) {
@@ -55,10 +63,12 @@ final class Page implements Scan {
                 || read.content() == Op.Range.Content.COUNT_ONLY) {
             throw new IllegalArgumentException("a scan returns all entries in ascending key order");
         }
-        return fetch(rpc, messages, read.withLimit(FIRST_LIMIT));
+        PageRange keys = PageRange.of(
+                Messages.wrap(read.range().key()), Messages.wrap(read.range().end()));
+        return fetch(rpc, messages, read.withLimit(FIRST_LIMIT), keys);
     }
 
-    private static Page fetch(Rpc rpc, Messages messages, Op.Range read) {
+    private static Page fetch(Rpc rpc, Messages messages, Op.Range read, PageRange keys) {
         boolean requireLeader = rpc.router().failsOver() && !read.serializable();
         Request request = Request.of(KVGrpc.getRangeMethod(), messages.request(read), Request.Kind.PAGE, requireLeader);
         try {
@@ -66,6 +76,7 @@ final class Page implements Scan {
                     rpc,
                     messages,
                     read,
+                    keys,
                     rpc.await(read.limit() > 1 ? request.withMaxResponseBytes(MAX_BYTES) : request)
                             .message());
         } catch (RpcException e) {
@@ -75,18 +86,13 @@ final class Page implements Scan {
                         rpc,
                         messages,
                         new Op.Range(
-                                read.range(),
-                                read.revision(),
-                                read.limit(),
-                                read.sort(),
-                                false,
-                                read.content(),
-                                false));
+                                read.range(), read.revision(), read.limit(), read.sort(), false, read.content(), false),
+                        keys);
             }
             if (read.limit() == 1 || !Errors.isResponseTooLarge(e.status())) {
                 throw rpc.convert(e);
             }
-            return fetch(rpc, messages, read.withLimit(Math.max(1, read.limit() / LIMIT_FACTOR)));
+            return fetch(rpc, messages, read.withLimit(Math.max(1, read.limit() / LIMIT_FACTOR)), keys);
         }
     }
 
@@ -95,17 +101,19 @@ final class Page implements Scan {
     }
 
     boolean hasNext() {
-        return result.more();
+        return rest != null;
     }
 
+    /** Reads the next page, which may be empty. */
     Page next() {
+        PageRange keys = Objects.requireNonNull(rest);
         long size = entries().size();
-        long limit = Math.max(1, Math.min(size * TARGET_BYTES / bytes, Math.min(size * LIMIT_FACTOR, MAX_LIMIT)));
-        var rest = new KeyRange(
-                Messages.successor(entries().get((int) size - 1).key()),
-                read.range().end());
-        var next = new Op.Range(rest, revision(), limit, read.sort(), false, read.content(), read.serializable());
-        return fetch(rpc, messages, next);
+        long limit = result.more()
+                ? Math.max(1, Math.min(size * TARGET_BYTES / bytes, Math.min(size * LIMIT_FACTOR, MAX_LIMIT)))
+                : read.limit();
+        var range = new KeyRange(Messages.bytes(keys.key()), Messages.bytes(keys.end()));
+        var next = new Op.Range(range, revision(), limit, read.sort(), false, read.content(), read.serializable());
+        return fetch(rpc, messages, next, keys);
     }
 
     @Override
@@ -122,14 +130,17 @@ final class Page implements Scan {
 
             @Override
             public boolean hasNext() {
-                return remaining.hasNext() || page.hasNext();
+                while (!remaining.hasNext() && page.hasNext()) {
+                    page = page.next();
+                    remaining = page.entries().iterator();
+                }
+                return remaining.hasNext();
             }
 
             @Override
             public KeyValue next() {
-                if (!remaining.hasNext() && page.hasNext()) {
-                    page = page.next();
-                    remaining = page.entries().iterator();
+                if (!hasNext()) {
+                    throw new NoSuchElementException();
                 }
                 return remaining.next();
             }

@@ -16,6 +16,7 @@ import dev.nightjar.clientcore.Request;
 import dev.nightjar.clientcore.Rpc;
 import dev.nightjar.clientcore.RpcException;
 import dev.nightjar.proto.etcdserverpb.WatchGrpc;
+import dev.nightjar.proto.etcdserverpb.WatchRequest;
 import dev.nightjar.proto.etcdserverpb.WatchResponse;
 import io.grpc.Status;
 import java.util.ArrayList;
@@ -55,6 +56,9 @@ final class WatchSource implements Source<WatchBatch> {
     private boolean shared;
     private int idleResponses;
 
+    /** Only after a backlog has arrived as one oversized response, because etcd builds fragments in quadratic time. */
+    private boolean fragmented;
+
     /** The events of a revision that continues in the next fragment. */
     private final List<Event> incomplete = new ArrayList<>();
 
@@ -82,9 +86,11 @@ final class WatchSource implements Source<WatchBatch> {
     }
 
     private Request request(Watch watcher) {
+        WatchRequest.Builder request = messages.request(watcher).toBuilder();
+        request.getCreateRequestBuilder().setFragment(fragmented);
         return Request.of(
                 WatchGrpc.getWatchMethod(),
-                messages.request(watcher),
+                request.build(),
                 shared ? Request.Kind.SHARED_WATCH : Request.Kind.WATCH,
                 rpc.router().failsOver());
     }
@@ -158,6 +164,12 @@ final class WatchSource implements Source<WatchBatch> {
             return null; // the server's watcher has started earlier than this one
         }
         advance(events.get(events.size() - 1).revision(), events);
+        if (fragmented
+                && !response.getFragment()
+                && revision() >= response.getHeader().getRevision()) {
+            fragmented = false;
+            resume(Status.OK.withDescription("the watcher no longer needs fragments"));
+        }
         var range = new KeyRange(
                 KeyRange.from(watch.range().key()).key(), watch.range().end());
         List<Event> wanted = events.stream()
@@ -174,6 +186,7 @@ final class WatchSource implements Source<WatchBatch> {
         advance(revision, List.of());
         if (resumes && !shared && ++idleResponses >= MAX_IDLE_RESPONSES) {
             shared = true;
+            fragmented = false;
             resume(Status.OK.withDescription("the watcher has caught up"));
         }
         boolean wanted = !resumes || (watch.progress() && response.getWatchId() != REQUESTED_PROGRESS_ID);
@@ -217,9 +230,11 @@ final class WatchSource implements Source<WatchBatch> {
     /** An accepted stream may have lost only its token. The next one logs in again, or is rejected. */
     private void onEnd(Status status) {
         if (Errors.isResponseTooLarge(status)) {
-            throw tooLarge();
-        }
-        if (!resumes || !(Errors.isTransient(status) || Errors.isAuthError(status))) {
+            if (fragmented || !resumes) {
+                throw tooLarge();
+            }
+            fragmented = true;
+        } else if (!resumes || !(Errors.isTransient(status) || Errors.isAuthError(status))) {
             throw Errors.of(status);
         }
         shared &= !status.equals(Errors.WATCHER_BEHIND);

@@ -12,6 +12,7 @@ import dev.nightjar.proto.etcdserverpb.PutResponse;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.ResponseHeader;
 import dev.nightjar.proto.etcdserverpb.WatchRequest;
+import dev.nightjar.proto.etcdserverpb.WatchResponse;
 import io.grpc.Attributes;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
@@ -51,6 +52,10 @@ final class FakeMember {
 
     boolean earlyProgress;
     boolean holdsEvents;
+
+    /** A watch response with more events stands for one that is too large for the client. */
+    int maxWatchEvents = Integer.MAX_VALUE;
+
     boolean holdsHealthChecks;
     int openedChannels;
     int openedStreams;
@@ -130,6 +135,10 @@ final class FakeMember {
         };
     }
 
+    boolean hasFragmentingWatcher() {
+        return calls.stream().anyMatch(call -> call.watch.hasFragmentingWatcher());
+    }
+
     private final class FakeCall<Q, R> extends ClientCall<Q, R> {
         private final Queue<byte[]> requests = new ArrayDeque<>();
         private final Queue<MessageLite> responses = new ArrayDeque<>();
@@ -175,7 +184,9 @@ final class FakeMember {
         }
 
         private void deliver() {
-            if (demand > 0) {
+            if (responses.element() instanceof WatchResponse response && response.getEventsCount() > maxWatchEvents) {
+                end(Status.RESOURCE_EXHAUSTED.withDescription("gRPC message exceeds maximum size"));
+            } else if (demand > 0) {
                 demand--;
                 byte[] message = responses.remove().toByteArray();
                 sentBytes += message.length;

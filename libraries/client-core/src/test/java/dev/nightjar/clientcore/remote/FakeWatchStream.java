@@ -19,7 +19,7 @@ final class FakeWatchStream {
     private static final int MAX_BATCH_REVISIONS = 4;
     private static final int MAX_FRAGMENT_EVENTS = 3;
 
-    private record Watcher(ByteString prefix, long nextRevision) {}
+    private record Watcher(ByteString prefix, long nextRevision, boolean fragment) {}
 
     private final Map<Long, Watcher> watchers = new LinkedHashMap<>();
     private final FakeHistory history;
@@ -37,6 +37,10 @@ final class FakeWatchStream {
         return watchers.size();
     }
 
+    boolean hasFragmentingWatcher() {
+        return watchers.values().stream().anyMatch(Watcher::fragment);
+    }
+
     void handle(WatchRequest request, ResponseHeader header) {
         var response = WatchResponse.newBuilder().setHeader(header).setWatchId(-1);
         long next = header.getRevision() + 1;
@@ -46,7 +50,7 @@ final class FakeWatchStream {
                 response.setCanceled(true).setCancelReason("mvcc: watcher range is empty");
             } else {
                 long start = create.getStartRevision() == 0 ? next : create.getStartRevision();
-                watchers.put(create.getWatchId(), new Watcher(create.getKey(), start));
+                watchers.put(create.getWatchId(), new Watcher(create.getKey(), start, create.getFragment()));
                 response.setWatchId(create.getWatchId());
             }
             output.accept(response.setCreated(true).build());
@@ -71,10 +75,10 @@ final class FakeWatchStream {
                 output.accept(response.build());
             } else if (first <= header.getRevision()) {
                 long last = Math.min(first + MAX_BATCH_REVISIONS - 1, header.getRevision());
-                watchers.put(id, new Watcher(watcher.prefix(), last + 1));
+                watchers.put(id, new Watcher(watcher.prefix(), last + 1, watcher.fragment()));
                 for (var puts = history.between(watcher.prefix(), first, last).iterator(); puts.hasNext(); ) {
                     response.addEvents(Event.newBuilder().setKv(puts.next()));
-                    if (response.getEventsCount() == MAX_FRAGMENT_EVENTS || !puts.hasNext()) {
+                    if ((watcher.fragment() && response.getEventsCount() == MAX_FRAGMENT_EVENTS) || !puts.hasNext()) {
                         output.accept(response.setFragment(puts.hasNext()).build());
                         response.clearEvents();
                     }

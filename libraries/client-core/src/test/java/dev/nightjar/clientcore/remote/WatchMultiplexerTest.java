@@ -94,13 +94,20 @@ class WatchMultiplexerTest {
 
     @ParameterizedTest
     @ValueSource(ints = {2, 3, 4})
-    void transaction_that_is_cut_between_fragments_arrives_whole(int ticks) {
+    void oversized_response_is_requested_again_in_fragments_and_arrives_whole_despite_a_cut(int ticks) {
         RecordedWatch a = watch("a");
+        assertThat(first.hasFragmentingWatcher()).isFalse();
+        first.maxWatchEvents = 5;
         history.put("a0");
         history.put(ByteString.EMPTY, "a1", "a2", "a3", "a4", "a5", "a6", "a7", "a8", "a9");
+        for (int i = 0; i < 10_000 && !first.hasFragmentingWatcher(); i++) {
+            clock.advance(TICK);
+        }
+        assertThat(first.hasFragmentingWatcher()).isTrue();
         clock.advance(TICK.multipliedBy(ticks).plusMillis(1));
         first.resetCalls();
         assertCatchUp(a);
+        assertThat(first.hasFragmentingWatcher()).isFalse();
     }
 
     @Test

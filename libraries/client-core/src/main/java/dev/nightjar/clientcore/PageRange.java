@@ -1,0 +1,89 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.clientcore;
+
+import com.google.protobuf.ByteString;
+import dev.nightjar.proto.etcdserverpb.RangeResponse;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The keys to request for the next page of a range. Immutable.
+ *
+ * <p>Whatever its limit, etcd counts all keys of a request, and writes wait meanwhile. Asking for the whole rest each time
+ * would therefore be quadratic. While many keys remain, a request covers only the prefix that the keys of the previous page
+ * have shared, and that prefix is shortened when it has no more keys.
+ */
+public final class PageRange {
+    /** etcd counts this many keys in a few milliseconds. */
+    private static final long CHEAP_COUNT = 20_000;
+
+    private static final ByteString ZERO = ByteString.copyFrom(new byte[1]);
+
+    private final ByteString key;
+    private final ByteString rangeEnd;
+
+    /** The length of the prefix of {@link #key} that is requested; 0 for the whole rest. */
+    private final int prefixLength;
+
+    /** By how many bytes the prefix is shortened next. It doubles while pages are empty. */
+    private final int step;
+
+    private PageRange(ByteString key, ByteString rangeEnd, int prefixLength, int step) {
+        this.key = key;
+        this.rangeEnd = rangeEnd;
+        this.prefixLength = prefixLength;
+        this.step = step;
+    }
+
+    /** Returns the first page of a range, whose bounds are as in etcd's requests. */
+    public static PageRange of(ByteString key, ByteString rangeEnd) {
+        return new PageRange(key, rangeEnd, 0, 1);
+    }
+
+    public ByteString key() {
+        return key;
+    }
+
+    /** Returns the end to request, which is never beyond the end of the range. */
+    public ByteString end() {
+        int length = prefixLength;
+        while (length > 0 && key.byteAt(length - 1) == (byte) 0xff) {
+            length--;
+        }
+        if (length == 0) {
+            return rangeEnd;
+        }
+        byte[] bytes = key.substring(0, length).toByteArray();
+        bytes[length - 1]++;
+        ByteString end = ByteString.copyFrom(bytes);
+        return rangeEnd.equals(ZERO)
+                        || ByteString.unsignedLexicographicalComparator().compare(end, rangeEnd) < 0
+                ? end
+                : rangeEnd;
+    }
+
+    /**
+     * Returns the page after this one, or null at the end of the range. That page may turn out to be empty.
+     *
+     * @param skippedBytes the length of a namespace that the response's keys have, and this range does not
+     */
+    public @Nullable PageRange next(RangeResponse response, int skippedBytes) {
+        if (!response.getMore()) {
+            ByteString end = end();
+            int nextStep = response.getKvsCount() == 0 ? 2 * step : 1;
+            return end.equals(rangeEnd)
+                    ? null
+                    : new PageRange(
+                            end, rangeEnd, Math.max(0, Math.min(prefixLength, end.size()) - nextStep), nextStep);
+        }
+        ByteString first = response.getKvs(0).getKey().substring(skippedBytes);
+        ByteString last = response.getKvs(response.getKvsCount() - 1).getKey().substring(skippedBytes);
+        ByteString after = last.concat(ZERO);
+        int shared = Arrays.mismatch(first.toByteArray(), after.toByteArray());
+        return new PageRange(
+                after, rangeEnd, response.getCount() > CHEAP_COUNT ? Math.max(shared, prefixLength) : prefixLength, 1);
+    }
+}
