@@ -4,7 +4,7 @@
  */
 package dev.nightjar.ctl.connection;
 
-import com.google.protobuf.ByteString;
+import dev.nightjar.clientcore.PageRange;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import dev.nightjar.proto.mvccpb.KeyValue;
@@ -30,26 +30,25 @@ public final class RangeScanner {
     private static final int MAX_PAGE_BYTES = 16 << 20;
 
     private final Reader reader;
-    private final ByteString end;
     private final long revision;
     private final Queue<KeyValue> page = new ArrayDeque<>();
-    private ByteString nextKey;
     private int pageKeys = INITIAL_PAGE_KEYS;
-    private boolean more = true;
+
+    /** Null after the last page. */
+    private @Nullable PageRange keys;
 
     /** Creates a scanner that reads at {@code revision}, or each page at the current revision if that is 0. */
     public RangeScanner(Reader reader, KeyRange range, long revision) {
         this.reader = reader;
-        this.end = range.end();
         this.revision = revision;
-        this.nextKey = range.key();
+        this.keys = PageRange.of(range.key(), range.end());
     }
 
     /** Returns the next key-value pair, or null at the end of the range. */
     public @Nullable KeyValue next() {
-        while (page.isEmpty() && more) {
+        while (page.isEmpty() && keys != null) {
             try {
-                readPage();
+                readPage(keys);
             } catch (RuntimeException e) {
                 if (!RpcErrors.isTooLarge(Status.fromThrowable(e)) || pageKeys == 1) {
                     throw e;
@@ -60,18 +59,17 @@ public final class RangeScanner {
         return page.poll();
     }
 
-    private void readPage() {
+    private void readPage(PageRange range) {
         RangeResponse response = reader.range(
                 RangeRequest.newBuilder()
-                        .setKey(nextKey)
-                        .setRangeEnd(end)
+                        .setKey(range.key())
+                        .setRangeEnd(range.end())
                         .setRevision(revision)
                         .setLimit(pageKeys),
                 pageKeys == 1 ? Integer.MAX_VALUE : MAX_PAGE_BYTES);
         page.addAll(response.getKvsList());
-        more = response.getMore();
-        if (more) {
-            nextKey = response.getKvsList().getLast().getKey().concat(ByteString.copyFrom(new byte[1]));
+        keys = range.next(response, 0);
+        if (response.getMore()) {
             long fitting = (long) pageKeys * TARGET_PAGE_BYTES / response.getSerializedSize();
             pageKeys = Math.clamp(fitting, 1, Math.min(2 * pageKeys, MAX_PAGE_KEYS));
         }

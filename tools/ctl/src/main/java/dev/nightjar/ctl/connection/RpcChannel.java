@@ -85,8 +85,10 @@ final class RpcChannel extends Channel {
     /** Returns the token, and logs in if there is none. Fails like a blocking stub. */
     String token(CallOptions options) {
         try {
-            return login.token(message ->
-                            send(AuthGrpc.getAuthenticateMethod(), message, options, new Login(Credentials.NONE)))
+            return login.token(
+                            System.nanoTime(),
+                            message -> send(
+                                    AuthGrpc.getAuthenticateMethod(), message, options, new Login(Credentials.NONE)))
                     .get();
         } catch (ExecutionException e) {
             throw RpcException.of(e).status().asRuntimeException();
