@@ -55,6 +55,7 @@ record Route(
             ElectionGrpc.getCampaignMethod(),
             ElectionGrpc.getObserveMethod(),
             AdminGrpc.getDescribeUsageMethod(),
+            AdminGrpc.getVerifyStandbyMethod(),
             AdminGrpc.getPromoteStandbyMethod(),
             HistoryGrpc.getLogMethod());
 
@@ -152,6 +153,7 @@ record Route(
         methods.put("/nightjar/v1/admin/usage", AdminGrpc.getDescribeUsageMethod());
         methods.put("/nightjar/v1/admin/version", AdminGrpc.getDescribeVersionMethod());
         methods.put("/nightjar/v1/admin/standby/describe", AdminGrpc.getDescribeStandbyMethod());
+        methods.put("/nightjar/v1/admin/standby/verify", AdminGrpc.getVerifyStandbyMethod());
         methods.put("/nightjar/v1/admin/standby/promote", AdminGrpc.getPromoteStandbyMethod());
         methods.put("/nightjar/v1/history/revision", HistoryGrpc.getFindRevisionMethod());
         methods.put("/nightjar/v1/history/log", HistoryGrpc.getLogMethod());

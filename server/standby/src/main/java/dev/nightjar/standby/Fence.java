@@ -12,15 +12,14 @@ import dev.nightjar.proto.etcdserverpb.AlarmType;
 import dev.nightjar.proto.etcdserverpb.LeaseGrpc;
 import dev.nightjar.proto.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.proto.etcdserverpb.MaintenanceGrpc;
+import dev.nightjar.proto.etcdserverpb.StatusResponse;
 import dev.nightjar.proto.internal.StandbyState;
 import dev.nightjar.proto.v1.StandbyStatus.State;
 import dev.nightjar.state.ApiError;
 import java.util.List;
-import java.util.concurrent.ThreadLocalRandom;
+import java.util.random.RandomGenerator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Stops the source's writes with a {@code CORRUPT} alarm. Stateless.
@@ -31,39 +30,56 @@ import org.slf4j.LoggerFactory;
  */
 final class Fence {
 
-    private static final Logger LOG = LoggerFactory.getLogger(Fence.class);
-
-    private static final Pattern ALARM = Pattern.compile("memberID:\\s*(\\d{1,19})\\s+alarm:\\s*CORRUPT");
+    private static final Pattern ALARM = Pattern.compile("(?:memberID:\\s*(\\d{1,20})\\s+)?alarm:\\s*CORRUPT");
 
     private Fence() {}
 
-    /** Adds the ID of the next fence to a state. */
-    static void allocate(StandbyState.Builder state) {
+    /** Returns an ID that no member or lease is likely to have. */
+    static long randomId(RandomGenerator random) {
+        return random.nextLong(1L << 61, 1L << 62);
+    }
+
+    /** Adds the ID of the next fence to a state. That is {@code firstId} if it has none yet. */
+    static StandbyState.Builder allocate(StandbyState.Builder state, long firstId) {
         if (state.getLastFence() == 0) {
-            state.setFirstFence(ThreadLocalRandom.current().nextLong(1L << 61, 1L << 62));
+            state.setFirstFence(firstId);
         }
-        state.setLastFence(Math.max(state.getFirstFence(), state.getLastFence() + 1));
+        return state.setLastFence(Math.max(state.getFirstFence(), state.getLastFence() + 1));
     }
 
     private static boolean isOwn(StandbyState state, long id) {
         return id != 0 && id >= state.getFirstFence() && id <= state.getLastFence();
     }
 
-    /** Throws if the source has a {@code CORRUPT} alarm that is not from this standby. */
-    static void requireNoOther(SourceMember member, StandbyState state) {
-        if (!alarms(member).stream().allMatch(id -> isOwn(state, id))) {
-            throw StandbyException.refused(
-                    "the source has a CORRUPT alarm: it is corrupt, or has been fenced by another standby");
-        }
+    /** Returns the alarms that are not from this standby. */
+    static List<Long> others(StandbyState state, List<Long> fences) {
+        return fences.stream().filter(id -> !isOwn(state, id)).toList();
+    }
+
+    /** Returns the fences of attempts that have failed. A halted standby logs an attempt by setting {@code forced}. */
+    static List<Long> failed(StandbyState state, List<Long> fences) {
+        State stage = state.getStatus().getState();
+        boolean attempting = stage != State.FOLLOWING
+                && (stage != State.HALTED || state.getStatus().getForced());
+        return fences.stream().filter(id -> !attempting && isOwn(state, id)).toList();
+    }
+
+    /** Returns the member IDs of the {@code CORRUPT} alarms in a status. Listing the alarms would add a Raft entry. */
+    static List<Long> in(StatusResponse status) {
+        return status.getErrorsList().stream()
+                .map(ALARM::matcher)
+                .filter(Matcher::find)
+                .map(alarm -> alarm.group(1) == null ? 0 : Long.parseUnsignedLong(alarm.group(1)))
+                .toList();
     }
 
     /** Returns whether the source rejects writes. etcd 3.5 may accept them although it lists the alarm. */
-    static boolean holds(SourceMember member, StandbyState state) {
+    static boolean holds(SourceMember member, long id) {
         try {
             // No lease has this ID.
             var _ = member.call(
                     LeaseGrpc.getLeaseRevokeMethod(),
-                    LeaseRevokeRequest.newBuilder().setID(state.getLastFence()).build());
+                    LeaseRevokeRequest.newBuilder().setID(id).build());
             return false;
         } catch (RpcException e) {
             String text = Errors.text(e.status());
@@ -74,33 +90,22 @@ final class Fence {
         }
     }
 
-    /** Raises the newest fence, and checks that it works. */
-    static void raise(SourceMember member, StandbyState state) {
-        change(member, AlarmRequest.AlarmAction.ACTIVATE, state.getLastFence());
-        if (!holds(member, state)) {
+    /** Raises a fence, and checks that it works. */
+    static void raise(SourceMember member, long id) {
+        change(member, AlarmRequest.AlarmAction.ACTIVATE, id);
+        if (!holds(member, id)) {
             // etcd 3.5 blocks writes only when the first alarm is raised, and forgets that after a NOSPACE alarm.
             List<Long> ineffective = alarms(member);
-            ineffective.forEach(id -> change(member, AlarmRequest.AlarmAction.DEACTIVATE, id));
-            ineffective.forEach(id -> change(member, AlarmRequest.AlarmAction.ACTIVATE, id));
-            if (!holds(member, state)) {
+            ineffective.forEach(each -> change(member, AlarmRequest.AlarmAction.DEACTIVATE, each));
+            ineffective.forEach(each -> change(member, AlarmRequest.AlarmAction.ACTIVATE, each));
+            if (!holds(member, id)) {
                 throw StandbyException.refused("the source accepts writes despite a CORRUPT alarm");
             }
         }
     }
 
-    /** Lifts the fences of attempts that have failed. Only reads the member's status if there are none. */
-    static void liftFailed(SourceMember member, StandbyState state) {
-        State stage = state.getStatus().getState();
-        if (state.getLastFence() == 0 || (stage != State.FOLLOWING && stage != State.HALTED)) {
-            return;
-        }
-        for (String error : member.status().getErrorsList()) {
-            Matcher alarm = ALARM.matcher(error);
-            if (alarm.find() && isOwn(state, Long.parseUnsignedLong(alarm.group(1)))) {
-                change(member, AlarmRequest.AlarmAction.DEACTIVATE, Long.parseLong(alarm.group(1)));
-                LOG.warn("lifted the fence of a promotion that was not completed");
-            }
-        }
+    static void lift(SourceMember member, long id) {
+        change(member, AlarmRequest.AlarmAction.DEACTIVATE, id);
     }
 
     private static List<Long> alarms(SourceMember member) {

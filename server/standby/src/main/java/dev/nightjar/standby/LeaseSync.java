@@ -4,6 +4,7 @@
  */
 package dev.nightjar.standby;
 
+import com.google.common.util.concurrent.RateLimiter;
 import dev.nightjar.clientcore.Rpc;
 import dev.nightjar.proto.etcdserverpb.LeaseGrpc;
 import dev.nightjar.proto.etcdserverpb.LeaseLeasesRequest;
@@ -20,11 +21,14 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.LongStream;
 
-/** Copies the source's leases. Events reveal only the IDs of those with keys, so the rest is polled. Thread-safe. */
+/** Copies the source's leases. Events reveal only the IDs of those with keys, so the rest is polled. Not thread-safe. */
 final class LeaseSync {
 
     private static final int CALLS_IN_FLIGHT = 64;
     private static final int LEASES_PER_ENTRY = 4096;
+
+    /** Unthrottled calls would take a whole core of the source for as long as they last. */
+    private final RateLimiter throttle = RateLimiter.create(1000);
 
     private final SourceMember member;
     private final StandbyLog log;
@@ -36,14 +40,14 @@ final class LeaseSync {
         this.lessor = log.registries().lessor();
     }
 
-    /** Reads the TTLs of the leases that events have named. */
-    synchronized void copyUnknown() {
-        if (lessor.unknownTtlCount() > 0) {
-            var _ = copy(lessor.all().stream()
-                    .filter(Lease::hasUnknownTtl)
-                    .mapToLong(Lease::id)
-                    .toArray());
-        }
+    /** Reads the TTLs of the leases that events have named, and returns whether all of them still exist. */
+    boolean copyUnknown() {
+        return copy(
+                lessor.all().stream()
+                        .filter(Lease::hasUnknownTtl)
+                        .mapToLong(Lease::id)
+                        .toArray(),
+                true);
     }
 
     /**
@@ -52,7 +56,7 @@ final class LeaseSync {
      * @param allTtls whether to read the known TTLs again, because an ID may have been reused
      * @return whether the TTL of every listed lease is known
      */
-    synchronized boolean copyAll(boolean allTtls) {
+    boolean copyAll(boolean allTtls, boolean throttled) {
         long[] own = lessor.all().stream().mapToLong(Lease::id).toArray();
         var _ = member.revision(); // etcd lists without a read barrier
         long[] listed = Rpc.join(
@@ -72,7 +76,7 @@ final class LeaseSync {
             commit(update);
         }
         return copy(
-                LongStream.of(listed).filter(id -> allTtls || ttlOf(id) == 0).toArray());
+                LongStream.of(listed).filter(id -> allTtls || ttlOf(id) == 0).toArray(), throttled);
     }
 
     /** Returns 0 if the lease or its TTL is not known. */
@@ -90,12 +94,15 @@ final class LeaseSync {
     }
 
     /** Returns whether the source still had all of these leases. */
-    private boolean copy(long[] ids) {
+    private boolean copy(long[] ids, boolean throttled) {
         boolean all = true;
         LeaseUpdate.Builder update = LeaseUpdate.newBuilder();
         Queue<CompletableFuture<LeaseTimeToLiveResponse>> calls = new ArrayDeque<>();
         for (int done = 0, sent = 0; done < ids.length; done++) {
             for (; sent < ids.length && calls.size() < CALLS_IN_FLIGHT; sent++) {
+                if (throttled) {
+                    throttle.acquire();
+                }
                 var request =
                         LeaseTimeToLiveRequest.newBuilder().setID(ids[sent]).build();
                 calls.add(member.startSlow(LeaseGrpc.getLeaseTimeToLiveMethod(), request));

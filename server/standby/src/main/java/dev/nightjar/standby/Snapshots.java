@@ -19,6 +19,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
@@ -46,28 +47,33 @@ final class Snapshots {
     }
 
     /** Returns the users with their passwords, which only a snapshot reveals. */
-    AuthSnapshot readAuth(SourceMember member) {
-        return download(member, "passwords", (snapshot, _) -> snapshot.auth());
+    AuthSnapshot readAuth(SourceMember member, StandbyLog log, Duration timeout) {
+        AuthSnapshot auth = download(member, log, timeout, (snapshot, _) -> snapshot.auth());
+        // These downloads have an interval of their own, so only one that fails or is killed counts.
+        log.update(state -> state.setDownloads(Math.max(0, state.getDownloads() - 1)));
+        return auth;
     }
 
     /**
-     * Checks that the source continues the standby's data, and replaces that if the source no longer has the revisions
-     * after it. No other command may be in flight.
+     * Checks that the source continues the standby's data, and brings that up to date: revision by revision if the source
+     * still has them, and otherwise by replacing it. No other changes may be in flight.
+     *
+     * @return false if the standby has run out of space
      */
-    void load(SourceMember member, StandbyLog log) {
+    boolean load(SourceMember member, StandbyLog log, Duration timeout) {
         boolean first = log.status().getState() == State.BOOTSTRAPPING;
         if (!first) {
             member.requireSameLog(log.state());
         }
         Consumer<StandbyState.Builder> position = member.position();
         long requestMillis = cluster.millis();
-        var _ = download(member, first ? "bootstrap" : "compacted", (snapshot, file) -> {
+        return download(member, log, timeout, (snapshot, file) -> {
             SourceSnapshot.Content content = snapshot.examine(first ? null : log.store());
             if (content.conflict() != null) {
                 throw StandbyException.diverged(content.conflict());
             }
             if (!first && snapshot.compactedRevision() <= log.revision()) {
-                return false;
+                return copyRevisions(snapshot, log);
             }
             String shortage = cluster.checkCapacity(content.bytes(), snapshot.stateSize());
             if (shortage != null) {
@@ -95,6 +101,24 @@ final class Snapshots {
         });
     }
 
+    private boolean copyRevisions(SourceSnapshot snapshot, StandbyLog log) throws IOException {
+        long before = log.revision();
+        ChangeWriter writer = new ChangeWriter(log, () -> {});
+        boolean complete = snapshot.readEventsAfter(before, event -> {
+            writer.add(event);
+            return cluster.checkCapacity() == null;
+        });
+        if (complete) {
+            writer.endRevision();
+        }
+        writer.finish();
+        LOG.atInfo()
+                .addKeyValue("revisions", log.revision() - before)
+                .addKeyValue("revision", log.revision())
+                .log("copied the missing revisions from a snapshot of the source");
+        return complete;
+    }
+
     private static void stage(MemorySegment file, StandbyLog log) {
         StandbyLog.Pipeline pipeline = log.new Pipeline(() -> {});
         for (long offset = 0; offset < file.byteSize(); ) {
@@ -103,9 +127,10 @@ final class Snapshots {
         }
     }
 
-    /** The whole file is downloaded first, because an open snapshot can hold up etcd's writes. */
-    private synchronized <T> T download(SourceMember member, String reason, Reader<T> reader) {
-        LOG.atInfo().addKeyValue("reason", reason).log("downloading a snapshot of the source");
+    /** The whole file is downloaded first, so that the source can close its snapshot early. */
+    private synchronized <T> T download(SourceMember member, StandbyLog log, Duration timeout, Reader<T> reader) {
+        log.update(state -> state.setDownloads(state.getDownloads() + 1));
+        LOG.atInfo().addKeyValue("timeout", timeout).log("downloading a snapshot of the source");
         Path path = cluster.directory().resolve("download");
         try {
             OwnerOnlyFiles.createDirectories(cluster.directory());
@@ -117,7 +142,7 @@ final class Snapshots {
                             StandardOpenOption.WRITE,
                             StandardOpenOption.DELETE_ON_CLOSE);
                     Arena arena = Arena.ofConfined()) {
-                member.download(channel);
+                member.download(channel, timeout);
                 count.increment();
                 MemorySegment file = channel.map(FileChannel.MapMode.READ_ONLY, 0, channel.size(), arena);
                 return reader.read(new SourceSnapshot(file, cluster.etcdVersion()), file);

@@ -13,6 +13,8 @@ import dev.nightjar.clientcore.remote.NettyConnector;
 import dev.nightjar.clientcore.remote.TlsSource;
 import dev.nightjar.fs.FileErrors;
 import dev.nightjar.proto.internal.StandbyState;
+import dev.nightjar.proto.v1.SourceAddress;
+import dev.nightjar.proto.v1.SourceAddress.Outcome;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
@@ -21,6 +23,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.SortedSet;
@@ -30,7 +33,6 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Opens connections to the members of the source.  Thread-safe. */
@@ -44,25 +46,36 @@ final class Source implements AutoCloseable {
 
     private final List<String> endpoints;
     private final List<String> memberUrls;
+    private final boolean mayBeFenced;
     private final long ownClusterId;
     private final CallbackThreads threads;
     private final NettyConnector connector;
     private final Set<MemberConnection> connections = ConcurrentHashMap.newKeySet();
 
+    /** The last failure of each URL. Among several IP addresses, one that may belong to the source is preferred. */
+    private final Map<String, Candidate> failures = new ConcurrentHashMap<>();
+
     /** The outcome for one address. The member is null if there is no connection, and usable if there is no error. */
     private record Candidate(
             String endpoint,
             @Nullable SourceMember member,
-            @Nullable StandbyException error) {}
+            @Nullable StandbyException error) {
 
-    /** @param state has the members' own URLs once a promotion has begun */
+        Outcome identity() {
+            return member == null ? Outcome.RESPONDED : member.identity();
+        }
+    }
+
     Source(StandbyConfig config, StandbyState state, long ownClusterId) {
         this.ownClusterId = ownClusterId;
         endpoints = config.endpoints();
         boolean tls = endpoints.getFirst().startsWith("https:");
-        memberUrls = addresses(endpoints, state).stream()
+        memberUrls = SourceAddresses.of(state).stream()
+                .filter(address -> !address.getPeer())
+                .map(SourceAddress::getUrl)
                 .filter(url -> !endpoints.contains(url) && url.startsWith("https:") == tls)
                 .toList();
+        mayBeFenced = state.getLastFence() != 0;
         var settings = new MemberConnection.Settings(
                 TlsSource.ofPemFiles(config.caFile(), config.certFile(), config.keyFile()),
                 "",
@@ -86,21 +99,6 @@ final class Source implements AutoCloseable {
     }
 
     /**
-     * Returns where clients may reach the source. The endpoints alone may be a load balancer or only some members. An
-     * advertised local address is left out if the source is on other machines.
-     */
-    static List<String> addresses(List<String> endpoints, StandbyState state) {
-        boolean local = endpoints.stream().anyMatch(Source::isLocal);
-        Stream<String> advertised =
-                state.getMemberUrlsList().stream().filter(url -> url.startsWith("http") && (local || !isLocal(url)));
-        return Stream.concat(endpoints.stream(), advertised).distinct().toList();
-    }
-
-    private static boolean isLocal(String url) {
-        return url.matches("https?://(localhost|127\\.[\\d.]+|0\\.0\\.0\\.0|\\[::1?]):.*");
-    }
-
-    /**
      * Returns a member that has a quorum, and is a follower if possible. The caller must close it.
      *
      * @param clusterId 0 for any
@@ -117,7 +115,7 @@ final class Source implements AutoCloseable {
         } catch (StandbyException e) {
             // A fence fails the health checks of a load balancer, which then has no member through which to lift it.
             try {
-                return connect(memberUrls, clusterId, busyMemberId);
+                return connect(mayBeFenced ? memberUrls : List.of(), clusterId, busyMemberId);
             } catch (StandbyException _) {
                 throw e;
             }
@@ -173,7 +171,7 @@ final class Source implements AutoCloseable {
         }
     }
 
-    private static SourceMember choose(BlockingQueue<Candidate> outcomes, int count, long busyMemberId)
+    private SourceMember choose(BlockingQueue<Candidate> outcomes, int count, long busyMemberId)
             throws InterruptedException {
         SourceMember best = null;
         List<Candidate> failed = new ArrayList<>();
@@ -191,6 +189,10 @@ final class Source implements AutoCloseable {
             }
         }
         if (best == null) {
+            failed.forEach(candidate -> failures.merge(
+                    candidate.endpoint,
+                    candidate,
+                    (first, second) -> first.identity() == Outcome.RESPONDED ? first : second));
             throw failureOf(failed);
         }
         return best;
@@ -214,10 +216,39 @@ final class Source implements AutoCloseable {
         return new StandbyException(kind, "no member of the source is available: " + String.join(", ", reasons));
     }
 
+    /**
+     * Adds what the API shows about an address that has responded: that it belongs to another cluster, or why the standby
+     * cannot use it. Call it after {@link #connect} has failed.
+     */
+    SourceAddress identify(SourceAddress address, long clusterId) {
+        String url = address.getUrl();
+        if (memberUrls.contains(url) && !failures.containsKey(url)) {
+            try {
+                connect(List.of(url), clusterId, 0).close();
+                return address.toBuilder()
+                        .setError("it works, but is not in --standby-of")
+                        .build();
+            } catch (StandbyException _) {
+                // recorded in failures
+            }
+        }
+        Candidate failed = failures.get(url);
+        return failed == null
+                ? address
+                : address.toBuilder()
+                        .setOutcome(failed.identity())
+                        .setError(Objects.requireNonNull(failed.error).getMessage())
+                        .build();
+    }
+
     /** Fails all calls, also later ones. Does not block. */
     void abort() {
         threads.markClosed();
         connections.forEach(connection -> connection.close(Errors.CLIENT_CLOSED));
+    }
+
+    boolean isAborted() {
+        return threads.isClosed();
     }
 
     @Override

@@ -30,8 +30,10 @@ import dev.nightjar.proto.etcdserverpb.WatchResponse;
 import dev.nightjar.proto.internal.StandbyState;
 import dev.nightjar.proto.v1.FindRevisionRequest;
 import dev.nightjar.proto.v1.HistoryGrpc;
+import dev.nightjar.proto.v1.SourceAddress.Outcome;
 import dev.nightjar.proto.v1.SubscribeRequest;
 import dev.nightjar.proto.v1.SubscriptionGrpc;
+import dev.nightjar.standby.Result.SourceStatus;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.io.ByteArrayInputStream;
@@ -39,7 +41,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.time.Duration;
-import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
@@ -55,6 +56,9 @@ final class SourceMember implements AutoCloseable {
     /** For calls that take longer with more data. Keep-alive pings end them earlier if the member is dead. */
     private static final Duration LONG_TIMEOUT = Duration.ofMinutes(10);
 
+    /** A larger revision is taken from a snapshot. Watches ask for no fragments, which etcd builds in quadratic time. */
+    private static final int MAX_WATCH_RESPONSE_BYTES = 16 << 20;
+
     /** The smallest key. As the end of a range, it means that there is none. */
     static final ByteString ZERO = ByteString.copyFrom(new byte[1]);
 
@@ -65,6 +69,7 @@ final class SourceMember implements AutoCloseable {
     private final Runnable onClose;
     private volatile long clusterId;
     private volatile boolean leader;
+    private volatile long respondingClusterId;
     private volatile long memberId;
 
     SourceMember(MemberConnection connection, CallbackThreads threads, long ownClusterId, Runnable onClose) {
@@ -88,6 +93,7 @@ final class SourceMember implements AutoCloseable {
     }
 
     private void checkCluster(ResponseHeader header) {
+        respondingClusterId = header.getClusterId();
         if (header.getClusterId() == ownClusterId) {
             throw StandbyException.transientFailure(
                     "it has the standby's own cluster ID: it leads to the standby, or that needs another --initial-cluster-token");
@@ -96,6 +102,14 @@ final class SourceMember implements AutoCloseable {
             throw StandbyException.diverged(connection.endpoint() + " belongs to cluster "
                     + Long.toHexString(header.getClusterId()) + " instead of " + Long.toHexString(clusterId));
         }
+    }
+
+    /** Returns whose the last response was; {@code RESPONDED} if it was the source's, or did not say. */
+    Outcome identity() {
+        long id = respondingClusterId;
+        return id == ownClusterId
+                ? Outcome.THIS_CLUSTER
+                : id != 0 && clusterId != 0 && id != clusterId ? Outcome.OTHER_CLUSTER : Outcome.RESPONDED;
     }
 
     long clusterId() {
@@ -107,7 +121,7 @@ final class SourceMember implements AutoCloseable {
         return memberId;
     }
 
-    private boolean isEtcd() {
+    boolean isEtcd() {
         try {
             var _ = call(HistoryGrpc.getFindRevisionMethod(), FindRevisionRequest.getDefaultInstance());
             return false;
@@ -162,11 +176,26 @@ final class SourceMember implements AutoCloseable {
         return call(MaintenanceGrpc.getStatusMethod(), StatusRequest.getDefaultInstance());
     }
 
-    /** Returns the client URLs that the source's members advertise. */
-    List<String> clientUrls() {
-        return call(ClusterGrpc.getMemberListMethod(), MemberListRequest.getDefaultInstance()).getMembersList().stream()
-                .flatMap(member -> member.getClientURLsList().stream())
-                .toList();
+    /**
+     * Reads everything that the standby watches. No call depends on the size of the store.
+     *
+     * @param knownCompacted a revision that is known to be compacted, or -1
+     * @param fence the ID with which to test whether the source accepts writes; 0 for no test
+     */
+    SourceStatus poll(long knownCompacted, long fence) {
+        boolean acceptsWrites = fence != 0 && !Fence.holds(this, fence);
+        StatusResponse status = status();
+        long revision = revision();
+        return new SourceStatus(
+                revision,
+                revision < knownCompacted ? knownCompacted : compactedRevision(knownCompacted),
+                status.getRaftIndex(),
+                status.getDbSize(),
+                status.getDbSizeInUse(),
+                Fence.in(status),
+                call(ClusterGrpc.getMemberListMethod(), MemberListRequest.getDefaultInstance())
+                        .getMembersList(),
+                acceptsWrites);
     }
 
     /** Returns the source's revision, by a linearizable read. The member has then applied all earlier changes. */
@@ -180,7 +209,7 @@ final class SourceMember implements AutoCloseable {
     long revisionFrom(long known) {
         long revision = revision();
         if (revision < known) {
-            throw StandbyException.diverged("its revision has gone back from " + known + " to " + revision);
+            throw StandbyException.wentBack(known, revision);
         }
         return revision;
     }
@@ -216,7 +245,7 @@ final class SourceMember implements AutoCloseable {
         }
     }
 
-    /** Watches all keys from a revision. */
+    /** Watches all keys from a revision, or from the next one if that is 0. */
     Responses watchFrom(long revision) {
         return watch(
                 WatchCreateRequest.newBuilder().setKey(ZERO).setRangeEnd(ZERO).setStartRevision(revision));
@@ -224,11 +253,11 @@ final class SourceMember implements AutoCloseable {
 
     private Responses watch(WatchCreateRequest.Builder create) {
         var request = WatchRequest.newBuilder().setCreateRequest(create).build();
-        return new Responses(rpc.await(Request.of(WatchGrpc.getWatchMethod(), request, Request.Kind.WATCH, true)));
+        return new Responses(rpc.await(Request.of(WatchGrpc.getWatchMethod(), request, Request.Kind.WATCH, true)
+                .withMaxResponseBytes(MAX_WATCH_RESPONSE_BYTES)));
     }
 
-    /** Subscribes to all changes after a revision, with times and authors. Returns null if the source is etcd. */
-    @Nullable
+    /** Subscribes to all changes of a Nightjar after a revision, with times and authors. */
     Responses subscribeAfter(long revision) {
         var request = SubscribeRequest.newBuilder()
                 .addRanges(
@@ -236,24 +265,25 @@ final class SourceMember implements AutoCloseable {
                 .setChangesAfter(revision)
                 .setTimes(true)
                 .setAuthors(true);
-        try {
-            return new Responses(rpc.await(
-                    Request.of(SubscriptionGrpc.getSubscribeMethod(), request.build(), Request.Kind.STREAM, true)));
-        } catch (RpcException e) {
-            if (e.status().getCode() == Status.Code.UNIMPLEMENTED) {
-                return null;
-            }
-            throw e;
-        }
+        return new Responses(rpc.await(
+                Request.of(SubscriptionGrpc.getSubscribeMethod(), request.build(), Request.Kind.STREAM, true)));
     }
 
-    /** Writes the member's snapshot, with its checksum, to a file. */
-    void download(FileChannel file) throws IOException {
+    /**
+     * Writes the member's snapshot, with its checksum, to a file.
+     *
+     * @param timeout is sent to the member, which closes the snapshot after it even if this process is suspended
+     */
+    void download(FileChannel file, Duration timeout) throws IOException {
         var request = Request.of(
-                MaintenanceGrpc.getSnapshotMethod(), SnapshotRequest.getDefaultInstance(), Request.Kind.STREAM, false);
+                        MaintenanceGrpc.getSnapshotMethod(),
+                        SnapshotRequest.getDefaultInstance(),
+                        Request.Kind.STREAM,
+                        false)
+                .withDeadline(timeout);
         try (Responses responses = new Responses(slowRpc.await(request))) {
             while (true) {
-                ByteBuffer blob = Rpc.parse(SnapshotResponse.parser(), responses.take(LONG_TIMEOUT))
+                ByteBuffer blob = Rpc.parse(SnapshotResponse.parser(), responses.take(timeout.plus(TIMEOUT)))
                         .getBlob()
                         .asReadOnlyByteBuffer();
                 while (blob.hasRemaining()) {
@@ -261,6 +291,10 @@ final class SourceMember implements AutoCloseable {
                 }
             }
         } catch (RpcException e) {
+            if (e.status().getCode() == Status.Code.DEADLINE_EXCEEDED) {
+                throw StandbyException.transientFailure("the source's snapshot has not arrived within "
+                        + timeout.toSeconds() + " s; the next attempt gets more time");
+            }
             if (!e.status().isOk()) {
                 throw e;
             }

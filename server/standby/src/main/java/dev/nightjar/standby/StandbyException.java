@@ -51,6 +51,10 @@ public final class StandbyException extends RuntimeException {
                 Kind.DIVERGED, "the source was restored, emptied or replaced, or is corrupt: " + reason);
     }
 
+    static StandbyException wentBack(long from, long to) {
+        return diverged("its revision has gone back from " + from + " to " + to);
+    }
+
     /** Classifies any failure. One that is not expected counts as refused. */
     public static StandbyException of(Throwable failure) {
         return switch (failure) {

@@ -121,10 +121,10 @@ final class StandbyLog {
         }
     }
 
-    /** Waits for a time, for as long as {@code check} does not throw. */
-    void pause(Duration time, Runnable check) {
+    /** Waits for a time, for as long as this member leads. */
+    void pause(Duration time) {
         long startNanos = System.nanoTime();
-        await(() -> System.nanoTime() - startNanos >= time.toNanos(), check);
+        await(() -> System.nanoTime() - startNanos >= time.toNanos(), this::requireLeading);
     }
 
     /** Waits for all earlier commands, whose outcome may be unknown, and drops what they have staged. */
@@ -155,8 +155,15 @@ final class StandbyLog {
         }
     }
 
-    void updateStatus(Consumer<StandbyStatus.Builder> change) {
-        update(state -> change.accept(state.getStatusBuilder()));
+    /** Replaces the state and returns true, unless it has changed since it was read. */
+    boolean compareAndSet(StandbyState expected, StandbyState next) {
+        synchronized (stateLock) {
+            if (!state().equals(expected)) {
+                return false;
+            }
+            commit(StandbyCommand.newBuilder().setState(next));
+            return true;
+        }
     }
 
     /** Commits a command that includes the next state, which it derives from the current one. */
@@ -193,6 +200,13 @@ final class StandbyLog {
             add(StandbyCommand.newBuilder()
                     .setStage(Chunk.newBuilder().setOffset(offset).setData(data)));
             return offset + data.size();
+        }
+
+        /** Waits for all commands. */
+        void drain() {
+            while (!inFlight.isEmpty()) {
+                await(inFlight.remove());
+            }
         }
 
         /** Returns the number of commands in flight, and throws the error of any that has failed. */

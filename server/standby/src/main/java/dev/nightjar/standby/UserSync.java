@@ -24,7 +24,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * Copies the source's users and roles when its auth revision changes. Rights come from the API, so a revocation does not
+ * Copies the source's users and roles when its auth revision changes. Permissions come from the API, so a revocation does not
  * wait for the snapshot that passwords need. Thread-safe.
  */
 final class UserSync {
@@ -34,7 +34,7 @@ final class UserSync {
     private final SourceMember member;
     private final StandbyLog log;
 
-    /** The source's state when the rights were last copied. */
+    /** The source's state when the permissions were last copied. */
     private boolean enabled;
 
     private volatile long revision = -1;
@@ -49,7 +49,7 @@ final class UserSync {
     }
 
     /** Copies everything but passwords. A new user has none until {@link #copyPasswords}. */
-    synchronized void copyRights() {
+    synchronized void copyPermissions() {
         AuthStatusResponse status = member.call(AuthGrpc.getAuthStatusMethod(), AuthStatusRequest.getDefaultInstance());
         if (status.getEnabled() == enabled && status.getAuthRevision() == revision) {
             return;
@@ -103,14 +103,14 @@ final class UserSync {
         return users.stream().collect(Collectors.toMap(User::getName, user -> user));
     }
 
-    /** Returns whether passwords may have changed up to the last {@link #copyRights}. The API does not tell. */
-    boolean needsPasswords() {
-        return revision >= 0 && revision != log.state().getPasswordRevision();
+    /** Returns the source's auth revision at the last {@link #copyPermissions}, or a higher one if that was incomplete. */
+    long revision() {
+        return revision;
     }
 
-    /** Takes only the passwords from a snapshot, whose rights may be older than those that were copied. */
+    /** Takes only the passwords from a snapshot, whose permissions may be older than those that were copied. */
     synchronized void copyPasswords(AuthSnapshot snapshot) {
-        copyRights();
+        copyPermissions();
         if (revision == Long.MAX_VALUE) {
             return;
         }

@@ -48,6 +48,7 @@ class AuditedMethodsTest {
             "Admin/ListWatchers",
             "Admin/DescribeCluster",
             "Admin/DescribeStandby",
+            "Admin/VerifyStandby",
             "Admin/DescribeUsage",
             "Admin/DescribeVersion",
             "Subscription/Subscribe",

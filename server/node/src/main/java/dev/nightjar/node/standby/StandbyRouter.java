@@ -17,6 +17,7 @@ import dev.nightjar.node.proposal.ReadBarrier;
 import dev.nightjar.proto.v1.DescribeStandbyResponse;
 import dev.nightjar.proto.v1.PromoteStandbyResponse;
 import dev.nightjar.proto.v1.StandbyStatus;
+import dev.nightjar.proto.v1.VerifyStandbyResponse;
 import dev.nightjar.standby.Standby;
 import dev.nightjar.standby.StandbyException;
 import dev.nightjar.standby.StandbyException.Kind;
@@ -42,6 +43,7 @@ public final class StandbyRouter implements ReadBarrier.Source {
     private static final byte STATUS = 2;
     private static final byte PROMOTE = 3;
     private static final byte FORCE = 4;
+    private static final byte VERIFY = 5;
 
     private static final byte OK = 0;
     private static final byte TRANSIENT = 1;
@@ -133,6 +135,10 @@ public final class StandbyRouter implements ReadBarrier.Source {
                 .thenApply(response -> parse(PromoteStandbyResponse.parser(), response));
     }
 
+    public CompletableFuture<VerifyStandbyResponse> verify() {
+        return send(VERIFY, PROMOTION_TIMEOUT).thenApply(response -> parse(VerifyStandbyResponse.parser(), response));
+    }
+
     private CompletableFuture<ByteBuffer> sendWithRetry(byte request, Duration timeout, long startNanos) {
         return send(request, timeout).exceptionallyCompose(failure -> {
             boolean expired = System.nanoTime() - startNanos > timeout.toNanos() || tasks.isClosed();
@@ -177,6 +183,11 @@ public final class StandbyRouter implements ReadBarrier.Source {
                         .thenApply(pause -> PromoteStandbyResponse.newBuilder()
                                 .setStandby(standby.status())
                                 .setPauseMs(pause.toMillis())
+                                .build());
+            case VERIFY ->
+                standby.verify()
+                        .thenApply(_ -> VerifyStandbyResponse.newBuilder()
+                                .setStandby(standby.status())
                                 .build());
             default -> CompletableFuture.failedFuture(new IllegalArgumentException("unknown standby request"));
         };

@@ -15,7 +15,7 @@ import dev.nightjar.wire.memory.RequestReservation;
 import io.grpc.Status;
 import java.util.concurrent.CompletableFuture;
 
-/** Serves {@code Admin.DescribeStandby} and {@code Admin.PromoteStandby}. */
+/** Serves {@code Admin.DescribeStandby}, {@code Admin.VerifyStandby} and {@code Admin.PromoteStandby}. */
 public final class StandbyServer implements MethodRegistry.Service {
 
     private final StandbyRouter standby;
@@ -30,6 +30,10 @@ public final class StandbyServer implements MethodRegistry.Service {
                 AdminGrpc.getDescribeStandbyMethod(),
                 AccessPolicy.ROOT_MAINTENANCE,
                 (call, _) -> respond(call, standby.describe()));
+        registry.unary(
+                AdminGrpc.getVerifyStandbyMethod(),
+                AccessPolicy.ROOT_MAINTENANCE,
+                (call, _) -> respond(call, standby.verify()));
         registry.unary(
                 AdminGrpc.getPromoteStandbyMethod(),
                 AccessPolicy.ROOT_PROPOSAL,

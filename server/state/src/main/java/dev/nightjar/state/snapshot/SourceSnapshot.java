@@ -9,7 +9,9 @@ import dev.nightjar.mvcc.EtcdRecord.RevisionKey;
 import dev.nightjar.mvcc.KvView;
 import dev.nightjar.mvcc.RangeQuery;
 import dev.nightjar.mvcc.StoreReader;
+import dev.nightjar.mvcc.stamp.Stamp;
 import dev.nightjar.proto.mvccpb.KeyValue;
+import dev.nightjar.proto.v1.Event;
 import dev.nightjar.state.auth.AuthSnapshot;
 import dev.nightjar.state.bbolt.Database;
 import java.io.IOException;
@@ -64,8 +66,8 @@ public final class SourceSnapshot {
     public record Content(long bytes, @Nullable String conflict) {}
 
     /**
-     * Reads everything that a restore would, and compares it with the standby's newest revision: what the source has not
-     * changed since then must be equal, and what it has changed must continue the standby's version of the key.
+     * Reads everything that a restore would, and compares it with the standby's data: changes up to the standby's
+     * newest revision must be equal, and later ones must continue the standby's version of the key.
      *
      * @param store must not change meanwhile; null if the standby has no data yet
      * @throws IOException if a restore would fail
@@ -84,15 +86,61 @@ public final class SourceSnapshot {
         return new Content(comparison.bytes, comparison.conflict());
     }
 
+    /**
+     * Passes the events that a watch from {@code revision + 1} would receive to a visitor, until that returns false. The
+     * compacted revision must not be above {@code revision}.
+     *
+     * @return whether the visitor has returned true for all of them
+     */
+    public boolean readEventsAfter(long revision, Predicate<Event> visitor) throws IOException {
+        Database source = Database.open(database);
+        StampBucket.Reader stamps = new StampBucket.Reader(source);
+        boolean[] more = {true};
+        source.read(Buckets.KEY, (key, value) -> {
+            RevisionKey position = RevisionKey.parse(key);
+            KeyValue change =
+                    more[0] && position.revision() > revision ? StoreRestore.readChange(position, value) : null;
+            if (change != null) {
+                Event.Builder event = Event.newBuilder()
+                        .setType(position.tombstone() ? Event.Type.DELETE : Event.Type.PUT)
+                        .setKv(dev.nightjar.proto.v1.KeyValue.newBuilder()
+                                .setKey(change.getKey())
+                                .setValue(change.getValue())
+                                .setLease(change.getLease())
+                                .setVersion(change.getVersion())
+                                .setCreateRevision(change.getCreateRevision())
+                                .setModRevision(position.revision()));
+                Stamp stamp = stamps.find(position.revision());
+                if (stamp.millis() > 0) {
+                    event.setTimeMs(stamp.millis()).setAuthor(stamp.author().toMessage());
+                }
+                more[0] = visitor.test(event.build());
+            }
+        });
+        return more[0];
+    }
+
+    /** Returns whether the standby's version of a key, which is null if it has none, is that of the source. */
+    public static boolean isEqual(@Nullable KvView own, KeyValue change) {
+        return own != null
+                && own.modRevision() == change.getModRevision()
+                && own.createRevision() == change.getCreateRevision()
+                && own.version() == change.getVersion()
+                && own.lease() == change.getLease()
+                && own.value().equals(change.getValue().asReadOnlyByteBuffer());
+    }
+
     private final class Comparison {
 
         private final @Nullable StoreReader store;
         private final long ownRevision;
 
-        /** The keys whose last change so far differs. A later one may have replaced it and not be compacted yet. */
+        /** The keys whose last change so far differs. A later one up to {@link #revision} may still replace it. */
         private final Set<ByteString> differing = new HashSet<>();
 
+        /** The revision of the current change, or the compacted one for all changes up to it. */
         private long revision = Math.max(1, compactedRevision);
+
         private long bytes;
         private @Nullable String conflict;
 
@@ -103,6 +151,9 @@ public final class SourceSnapshot {
 
         /** @param change null for the revision to which a restore has skipped */
         void add(RevisionKey key, @Nullable KeyValue change, long size) throws IOException {
+            if (conflict == null && key.revision() > revision && !differing.isEmpty()) {
+                conflict = describe(differing.iterator().next());
+            }
             revision = Math.max(revision, key.revision());
             bytes += size;
             if (store == null || conflict != null) {
@@ -126,20 +177,13 @@ public final class SourceSnapshot {
             }
         }
 
+        /** Tests the standby's version of a key at the current revision, or the nearest one that the standby has. */
         private boolean own(StoreReader standby, KeyValue change, Predicate<@Nullable KvView> test) {
+            long nearest = Math.min(Math.max(revision, standby.compactedRevision()), ownRevision);
             return standby.range(
-                    RangeQuery.of(change.getKey().toByteArray()),
+                    RangeQuery.of(change.getKey().toByteArray()).atRevision(nearest),
                     result -> test.test(
                             result.kvs().isEmpty() ? null : result.kvs().getFirst()));
-        }
-
-        private static boolean isEqual(@Nullable KvView own, KeyValue change) {
-            return own != null
-                    && own.modRevision() == change.getModRevision()
-                    && own.createRevision() == change.getCreateRevision()
-                    && own.version() == change.getVersion()
-                    && own.lease() == change.getLease()
-                    && own.value().equals(change.getValue().asReadOnlyByteBuffer());
         }
 
         private static boolean isEarlier(@Nullable KvView own, KeyValue change) {

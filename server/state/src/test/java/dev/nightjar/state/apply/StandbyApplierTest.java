@@ -14,6 +14,7 @@ import dev.nightjar.proto.etcdserverpb.CompactionRequest;
 import dev.nightjar.proto.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.proto.etcdserverpb.PutRequest;
+import dev.nightjar.proto.etcdserverpb.TxnRequest;
 import dev.nightjar.proto.internal.Chunk;
 import dev.nightjar.proto.internal.LeaseUpdate;
 import dev.nightjar.proto.internal.StagedSnapshot;
@@ -345,6 +346,8 @@ final class StandbyApplierTest {
         "a=1 b=1 a=2 a=3 -b c=1 compact, true",
         "a=1 b=1 a=2 -a -b a=1 compact, true",
         "a=1 b=1 a=2 compact c=1, true",
+        "a=1 b=1 a=2 a=3 -b, true",
+        "a=9 b=1 a=2 a=3, false",
         "a=1 b=1 compact, false",
         "a=1 b=1 c=1 c=2 c=3 compact, false",
         "a=1 b=2 a=2 c=1 compact, false",
@@ -359,5 +362,22 @@ final class StandbyApplierTest {
             var snapshot = new SourceSnapshot(MemorySegment.ofArray(snapshot(other)), "3.7");
             assertThat(snapshot.examine(standby.store).conflict() == null).isEqualTo(continues);
         }
+    }
+
+    @Test
+    void uncompacted_history_of_many_keys_continues_the_data() throws IOException {
+        for (int batch = 0; batch < 2 * 110; batch++) {
+            TxnRequest.Builder txn = TxnRequest.newBuilder();
+            for (int i = 0; i < 1000; i++) {
+                txn.addSuccessBuilder().setRequestPut(Requests.put(batch % 110 + "/" + i, "v"));
+            }
+            assertThat(source.apply(CommandType.TXN, txn.build()).errorOrNull()).isNull();
+        }
+        follow();
+        write(source, "a=1");
+
+        var snapshot = new SourceSnapshot(MemorySegment.ofArray(snapshot(source)), "3.7");
+
+        assertThat(snapshot.examine(standby.store).conflict()).isNull();
     }
 }

@@ -100,6 +100,7 @@ class DivergedSourceTest {
         assertThat(alarms(etcd)).isEmpty();
         if (divergence == Divergence.RESTORED) {
             assertOnlyForceEndsTheHalt(cluster);
+            assertWritesBelowThePromotedRevisionAreReported(etcd, standby);
         }
     }
 
@@ -127,6 +128,14 @@ class DivergedSourceTest {
         assertThat(forcePromotion(standby.api(0)).getForced()).isTrue();
         standby.api(0).put("a", "1");
         assertThat(get(standby.api(0), "key0")).isEqualTo("original");
+    }
+
+    private static void assertWritesBelowThePromotedRevisionAreReported(ApiClient etcd, ApiClient promoted) {
+        eventually(() -> {
+            PromotionTest.disarm(etcd);
+            etcd.put("stray-key", "1");
+        });
+        awaitStatus(promoted, status -> status.getConflict().contains("stray-key"));
     }
 
     private void diverge(Cluster source, Divergence divergence) {

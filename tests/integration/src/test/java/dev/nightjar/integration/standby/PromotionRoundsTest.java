@@ -60,7 +60,7 @@ class PromotionRoundsTest {
         FIRST_HASH("HashKV", 0),
         FENCE("Alarm", 1),
         FIRST_PROBE("LeaseRevoke", 1),
-        CHECK_OF_ALARMS("Alarm", 2),
+        CHECK_OF_ALARMS("Status", 1),
         LEASES("LeaseLeases", 1),
         LAST_HASH("HashKV", 1),
         LAST_PROBE("LeaseRevoke", 2),

@@ -15,6 +15,7 @@ import static dev.nightjar.integration.standby.Standbys.assertReadOnly;
 import static dev.nightjar.integration.standby.Standbys.awaitEqualHashes;
 import static dev.nightjar.integration.standby.Standbys.awaitFollowing;
 import static dev.nightjar.integration.standby.Standbys.awaitState;
+import static dev.nightjar.integration.standby.Standbys.awaitStatus;
 import static dev.nightjar.integration.standby.Standbys.eventually;
 import static dev.nightjar.integration.standby.Standbys.forcePromotion;
 import static dev.nightjar.integration.standby.Standbys.get;
@@ -32,6 +33,7 @@ import dev.nightjar.integration.driver.Cluster;
 import dev.nightjar.integration.driver.Deployment;
 import dev.nightjar.integration.driver.KeepAliveCall;
 import dev.nightjar.integration.driver.ServerHttp;
+import dev.nightjar.integration.driver.ServerKind;
 import dev.nightjar.integration.driver.WatchCall;
 import dev.nightjar.proto.etcdserverpb.AlarmMember;
 import dev.nightjar.proto.etcdserverpb.AlarmRequest.AlarmAction;
@@ -102,18 +104,18 @@ class PromotionTest {
     }
 
     @Test
-    void silent_source_counts_as_stopped_only_when_it_is_declared_so() {
+    void suspended_source_keeps_its_leases_held_until_it_is_stopped() {
         Cluster source = fixture.startSource();
         long lease = source.api(0).grant(600);
         ApiClient standby = fixture.startStandby(1, standbyOf(source)).api(0);
         promote(standby);
 
         source.server(0).pause();
-        long clock = standby.grant(15);
-        Await.until("more time than a stopped source needs", TIMEOUT, () -> standby.timeToLive(clock) < 0);
+        assertFails(Status.Code.FAILED_PRECONDITION, "accepts connections", () -> forcePromotion(standby));
         assertThat(status(standby).getState()).isEqualTo(State.PROMOTED);
         assertThat(standby.timeToLive(lease)).isEqualTo(600);
 
+        source.server(0).kill();
         long revision = standby.revision();
         assertThat(forcePromotion(standby).getHeldLeases()).isZero();
         eventually(() -> assertThat(standby.timeToLive(lease)).isBetween(1L, 598L));
@@ -145,7 +147,7 @@ class PromotionTest {
         assertThat(get(standby, "stray-key")).isNull();
     }
 
-    private static void disarm(ApiClient etcd) {
+    static void disarm(ApiClient etcd) {
         alarms(etcd).forEach(alarm -> alarm(etcd, AlarmAction.DEACTIVATE, alarm.getAlarm(), alarm.getMemberID()));
     }
 
@@ -216,6 +218,9 @@ class PromotionTest {
 
         fixture.disconnect();
         long lost = etcd.put("lost-key", "1");
+        assertFails(Status.Code.FAILED_PRECONDITION, "not in --standby-of", () -> forcePromotion(standby));
+        source.server(0).kill();
+        fixture.reconnect(); // the relay now closes each connection, as a proxy without a server does
         StandbyStatus status = forcePromotion(standby);
 
         assertThat(status.getForced()).isTrue();
@@ -232,8 +237,45 @@ class PromotionTest {
         assertThat(get(standby, "copied")).isNotNull();
         eventually(() -> assertThat(standby.timeToLive(lease)).isBetween(1L, 598L));
 
-        fixture.reconnect();
+        restart(source);
         eventually(() -> assertFenced(etcd));
         eventually(() -> assertThat(status(standby).getConflict()).contains("lost-key"));
+    }
+
+    @Test
+    void member_without_a_quorum_prevents_force_although_it_is_not_an_endpoint() {
+        Cluster source = fixture.own(Cluster.start(ServerKind.ETCD, fixture.path("source"), 2));
+        ApiClient standby = fixture.startStandby(
+                        1, standbyOf(List.of(source.server(0).endpoint())))
+                .api(0);
+
+        source.server(0).kill();
+        assertFails(Status.Code.FAILED_PRECONDITION, source.server(1).endpoint(), () -> forcePromotion(standby));
+        assertThat(status(standby).getAddressesList())
+                .extracting(address -> address.getMember() + " " + address.getOutcome())
+                .containsOnly("m0 REFUSED", "m1 RESPONDED");
+
+        source.server(1).kill();
+        assertThat(forcePromotion(standby).getForced()).isTrue();
+    }
+
+    @Test
+    void other_standby_reports_the_fence_and_confirms_no_read() {
+        Cluster source = fixture.startSource();
+        source.api(0).put("a", "source");
+        ApiClient first = fixture.startStandby(1, standbyOf(source)).api(0);
+        ApiClient second = fixture.own(Cluster.start(ServerKind.NIGHTJAR, fixture.path("second"), 1, standbyOf(source)))
+                .api(0);
+        awaitFollowing(second);
+
+        promote(first);
+        first.put("a", "promoted");
+
+        assertFails(Status.Code.UNAVAILABLE, "", () -> get(second, "a"));
+        assertThat(awaitStatus(second, StandbyStatus::getFencedByOther).getError())
+                .contains("another standby");
+        assertFails(Status.Code.FAILED_PRECONDITION, "another standby", () -> promote(second));
+        assertFails(Status.Code.FAILED_PRECONDITION, "", () -> forcePromotion(second));
+        assertThat(alarms(source.api(0))).hasSize(1);
     }
 }

@@ -33,6 +33,8 @@ import dev.nightjar.proto.etcdserverpb.AuthenticateRequest;
 import io.grpc.Status;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
@@ -201,6 +203,33 @@ class StandbyAuthTest {
                         .setName(Accounts.ROOT)
                         .setPassword("changed")
                         .build()));
+    }
+
+    @Test
+    void rejected_certificate_prevents_a_forced_promotion() throws IOException {
+        CertificateFiles files = new CertificateFiles(fixture.path("certificates"));
+        ServerUnderTest source =
+                fixture.own(ServerKind.ETCD.newServer(fixture.path("source"), SecurityMode.CERTIFICATE.flags(files)));
+        source.start();
+        Path certificate = Files.copy(files.certificate("standby"), fixture.path("standby.crt"));
+        Path key = Files.copy(files.key("standby"), fixture.path("standby.key"));
+        Cluster cluster = fixture.startStandby(
+                1,
+                "--standby-of=https://" + source.endpoint(),
+                "--standby-cacert=" + files.authority(),
+                "--standby-cert=" + certificate,
+                "--standby-key=" + key);
+
+        // etcd ends the handshake, as it does for an expired certificate.
+        CertificateFiles untrusted = new CertificateFiles(fixture.path("untrusted"));
+        Files.copy(untrusted.certificate("standby"), certificate, StandardCopyOption.REPLACE_EXISTING);
+        Files.copy(untrusted.key("standby"), key, StandardCopyOption.REPLACE_EXISTING);
+        cluster.server(0).kill();
+        StandbyFixture.restart(cluster);
+        awaitStatus(cluster.api(0), status -> !status.getError().isEmpty());
+
+        assertFails(
+                Status.Code.FAILED_PRECONDITION, source.endpoint() + " responds", () -> forcePromotion(cluster.api(0)));
     }
 
     private static ApiClient awaitLogin(ApiClient api, String user) {

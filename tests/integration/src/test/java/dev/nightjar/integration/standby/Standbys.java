@@ -26,6 +26,7 @@ import dev.nightjar.proto.v1.DescribeStandbyRequest;
 import dev.nightjar.proto.v1.PromoteStandbyRequest;
 import dev.nightjar.proto.v1.StandbyStatus;
 import dev.nightjar.proto.v1.StandbyStatus.State;
+import dev.nightjar.proto.v1.VerifyStandbyRequest;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
@@ -56,6 +57,12 @@ final class Standbys {
     static StandbyStatus promote(ApiClient standby) {
         return admin(standby)
                 .promoteStandby(PromoteStandbyRequest.getDefaultInstance())
+                .getStandby();
+    }
+
+    static StandbyStatus verify(ApiClient standby) {
+        return admin(standby)
+                .verifyStandby(VerifyStandbyRequest.getDefaultInstance())
                 .getStandby();
     }
 

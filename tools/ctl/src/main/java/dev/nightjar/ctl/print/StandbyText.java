@@ -9,6 +9,7 @@ import static dev.nightjar.ctl.print.StatusText.add;
 import dev.nightjar.cli.Moment;
 import dev.nightjar.cli.text.Quoted;
 import dev.nightjar.proto.v1.PromoteStandbyResponse;
+import dev.nightjar.proto.v1.SourceAddress;
 import dev.nightjar.proto.v1.StandbyStatus;
 import dev.nightjar.proto.v1.StandbyStatus.State;
 import java.util.ArrayList;
@@ -19,6 +20,9 @@ public final class StandbyText {
 
     private static final String DECLARE_STOPPED =
             "If its machines are gone, declare it stopped: nightjar ctl standby promote --force";
+
+    private static final String VERIFICATION_WAITING =
+            "waiting, because a hash would pause the source's writes; to run another now: nightjar ctl standby verify";
 
     private StandbyText() {}
 
@@ -36,6 +40,7 @@ public final class StandbyText {
                 add(lines, "Lag", status.getState() == State.HALTED ? "" : duration(status.getLagMs()));
             }
             add(lines, "Hashes equal", verified(status));
+            add(lines, "Comparison", status.getVerificationWaiting() ? VERIFICATION_WAITING : "");
         }
         add(lines, "Error", status.getError());
         add(lines, "Conflict", status.getConflict());
@@ -43,8 +48,34 @@ public final class StandbyText {
             add(lines, "Held leases", Long.toString(status.getHeldLeases()));
             add(lines, "Waiting for", String.join(",", status.getWaitingForList()));
         }
+        lines.addAll(addresses(status));
         lines.addAll(nextStep(status));
         return lines;
+    }
+
+    private static List<String> addresses(StandbyStatus status) {
+        List<String> lines = new ArrayList<>();
+        for (SourceAddress address : status.getAddressesList()) {
+            String member = address.getMember().isEmpty()
+                    ? ""
+                    : " (" + address.getMember() + (address.getPeer() ? ", peer URL)" : ")");
+            String error = address.getError().isEmpty() ? "" : ": " + address.getError();
+            add(lines, "Tried", address.getUrl() + member + " " + outcome(address) + error);
+        }
+        return lines;
+    }
+
+    private static String outcome(SourceAddress address) {
+        return switch (address.getOutcome()) {
+            case RESPONDED -> "IS RUNNING";
+            case ACCEPTED -> "MAY BE RUNNING: it accepts connections, but does not respond";
+            case OTHER_CLUSTER -> "belongs to another cluster";
+            case THIS_CLUSTER -> "leads to this cluster";
+            case CLOSED -> "closes connections without a response";
+            case UNREACHABLE -> "cannot be reached";
+            case REFUSED -> "refuses connections";
+            case OUTCOME_UNSPECIFIED, UNRECOGNIZED -> "has an outcome that this client does not know";
+        };
     }
 
     static List<String> promotion(PromoteStandbyResponse response) {
@@ -78,7 +109,17 @@ public final class StandbyText {
     /** Returns the plan of a promotion without the source. */
     public static List<String> forcedPlan(StandbyStatus status) {
         List<String> lines = new ArrayList<>(status(status));
-        lines.addAll(List.of("", "This cluster will accept writes without its source. It may lack:"));
+        if (status.getFencedByOther()) {
+            lines.addAll(
+                    List.of(
+                            "",
+                            "WARNING: at the last contact, somebody else had fenced the source. If another standby has taken over, both will accept writes."));
+        }
+        lines.addAll(List.of(
+                "",
+                "All addresses of the source are tried again first, and a sign of life prevents the promotion"
+                        + (status.getState() == State.HALTED ? ", unless the source can be fenced." : "."),
+                "This cluster will accept writes without its source. It may lack:"));
         long known = status.getSourceRevision() - status.getRevision();
         lines.add("- all changes after revision " + status.getRevision()
                 + (known > 0 ? "; the source had reached revision " + status.getSourceRevision() : ""));
@@ -89,7 +130,7 @@ public final class StandbyText {
         lines.addAll(List.of(
                 "",
                 "The revision is raised and all history is compacted, so clients get an error and list again.",
-                "Leases start their full TTL at once, so make sure that no client still uses the source.",
+                "Unless the source is fenced, leases start their full TTL at once, so make sure that no client still uses it.",
                 "While --standby-of is set, the source is fenced with a CORRUPT alarm if it is or becomes reachable,",
                 "unless it has another cluster ID."));
         return lines;
@@ -97,11 +138,13 @@ public final class StandbyText {
 
     /** Returns the plan for declaring the fenced source stopped. */
     public static List<String> detachPlan(StandbyStatus status) {
-        return List.of(
+        List<String> lines = addresses(status);
+        lines.addAll(List.of(
                 "This declares the source stopped: " + printable(source(status)),
                 "This cluster will no longer watch or fence it. Held leases (" + status.getHeldLeases()
                         + ") start their full TTL.",
-                "If the source still runs, a client there may keep a lock that another client acquires here.");
+                "If the source still runs, a client there may keep a lock that another client acquires here."));
+        return lines;
     }
 
     /** Quotes a text that could control the terminal. The server's messages contain keys and the source's errors. */

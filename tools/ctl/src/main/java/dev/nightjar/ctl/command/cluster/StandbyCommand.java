@@ -19,6 +19,8 @@ import dev.nightjar.proto.v1.DescribeStandbyResponse;
 import dev.nightjar.proto.v1.PromoteStandbyRequest;
 import dev.nightjar.proto.v1.PromoteStandbyResponse;
 import dev.nightjar.proto.v1.StandbyStatus;
+import dev.nightjar.proto.v1.VerifyStandbyRequest;
+import dev.nightjar.proto.v1.VerifyStandbyResponse;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.util.List;
@@ -49,6 +51,26 @@ public final class StandbyCommand extends CommandGroup {
             if (!response.getStandby().getConflict().isEmpty()) {
                 throw new CtlException(ExitCode.ERROR, "the source has made revisions that this cluster lacks");
             }
+        }
+    }
+
+    @Command(
+            name = "verify",
+            description = {
+                "Compares the hashes of the standby and its source now, and shows the status.",
+                "The member of etcd that computes the hash applies no writes for about a second per gigabyte."
+            })
+    void verify() {
+        Printer printer = context().printer(Printer.Kind.STANDBY);
+        try (Connection connection = context().connect()) {
+            var _ = describe(connection); // explains a server that is no standby
+            VerifyStandbyResponse response =
+                    connection.adminWithoutDeadline().verifyStandby(VerifyStandbyRequest.getDefaultInstance());
+            printer.standby(DescribeStandbyResponse.newBuilder()
+                    .setStandby(response.getStandby())
+                    .build());
+        } catch (StatusRuntimeException e) {
+            throw new CtlException(ExitCode.ERROR, StandbyText.printable(RpcErrors.message(e)), e);
         }
     }
 

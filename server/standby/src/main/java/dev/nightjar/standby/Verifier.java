@@ -4,10 +4,12 @@
  */
 package dev.nightjar.standby;
 
+import com.google.protobuf.ByteString;
 import dev.nightjar.clientcore.Errors;
 import dev.nightjar.clientcore.Rpc;
 import dev.nightjar.clientcore.RpcException;
 import dev.nightjar.mvcc.KvHash;
+import dev.nightjar.mvcc.KvView;
 import dev.nightjar.mvcc.RangeQuery;
 import dev.nightjar.mvcc.RevisionCompactedException;
 import dev.nightjar.proto.etcdserverpb.HashKVRequest;
@@ -15,20 +17,25 @@ import dev.nightjar.proto.etcdserverpb.HashKVResponse;
 import dev.nightjar.proto.etcdserverpb.KVGrpc;
 import dev.nightjar.proto.etcdserverpb.MaintenanceGrpc;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
+import dev.nightjar.proto.mvccpb.KeyValue;
+import dev.nightjar.state.snapshot.SourceSnapshot;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** Compares the standby's hash with that of a member of the source, at the standby's newest revision. Thread-safe. */
-final class HashCheck {
+/** Checks that a member of the source has the standby's data, at the standby's newest revision. Thread-safe. */
+final class Verifier {
+
+    /** Of the last revisions, this many changes are compared when a hash would cost too much. */
+    private static final int SAMPLED_CHANGES = 16;
 
     private final LocalCluster cluster;
     private final StandbyLog log;
     private final BooleanSupplier canceled;
-    private final AtomicInteger running = new AtomicInteger();
 
-    HashCheck(LocalCluster cluster, StandbyLog log, BooleanSupplier canceled) {
+    Verifier(LocalCluster cluster, StandbyLog log, BooleanSupplier canceled) {
         this.cluster = cluster;
         this.log = log;
         this.canceled = canceled;
@@ -36,9 +43,57 @@ final class HashCheck {
 
     private record Comparison(KvHash own, int sourceHash) {}
 
-    /** Returns whether a member of the source may be hashing, during which etcd applies no writes. */
-    boolean isRunning() {
-        return running.get() > 0;
+    /**
+     * Compares the member's Raft position and the keys that changed last. A source that was restored or rolled back has other
+     * changes at those revisions. Unlike a hash, this does not find older corruption.
+     *
+     * @return false if there is no put to compare, as after a compaction
+     * @throws StandbyException which is {@code DIVERGED} if they differ
+     */
+    boolean compareLastChanges(SourceMember member) {
+        long revision = log.revision();
+        var _ = member.revisionFrom(revision);
+        member.requireSameLog(log.state());
+        long compacted = member.compactedRevision(log.store().compactedRevision());
+        long oldest = Math.max(Math.max(1, compacted), revision - SAMPLED_CHANGES + 1);
+        boolean hasPut = false;
+        // The newest revision has the first say, because only it is sure to differ if any does.
+        for (long next = revision, sampled = 0; next >= oldest && (!hasPut || sampled < SAMPLED_CHANGES); next--) {
+            List<byte[]> keys = new ArrayList<>();
+            var _ = log.store()
+                    .changes()
+                    .scan(next, next, change -> keys.add(change.key()) && keys.size() < SAMPLED_CHANGES);
+            for (byte[] key : keys) {
+                hasPut |= compareKey(member, key, next);
+                sampled++;
+            }
+        }
+        return hasPut;
+    }
+
+    /** Returns whether the key exists at the revision. */
+    private boolean compareKey(SourceMember member, byte[] key, long revision) {
+        var request = RangeRequest.newBuilder()
+                .setKey(ByteString.copyFrom(key))
+                .setRevision(revision)
+                .setSerializable(true);
+        List<KeyValue> theirs;
+        try {
+            theirs = member.call(KVGrpc.getRangeMethod(), request.build()).getKvsList();
+        } catch (RpcException e) {
+            if (Errors.text(e.status()).equals(Errors.COMPACTED)) {
+                return false;
+            }
+            throw e;
+        }
+        List<KvView> own =
+                log.store().range(RangeQuery.of(key).atRevision(revision)).kvs();
+        if (own.size() != theirs.size()
+                || (!own.isEmpty() && !SourceSnapshot.isEqual(own.getFirst(), theirs.getFirst()))) {
+            throw StandbyException.diverged("its key " + ChangedKeys.quote(request.getKey())
+                    + " differs from the standby's at revision " + revision);
+        }
+        return !own.isEmpty();
     }
 
     /**
@@ -47,7 +102,7 @@ final class HashCheck {
      * @return false if they cannot be compared, because of a compaction at the source
      * @throws StandbyException which is {@code DIVERGED} if they differ
      */
-    boolean verify(SourceMember member) {
+    boolean compareHashes(SourceMember member) {
         Comparison result = compare(member);
         if (result == null) {
             return false;
@@ -100,7 +155,6 @@ final class HashCheck {
         var request = HashKVRequest.newBuilder()
                 .setRevision(compacted == revision ? 0 : revision)
                 .build();
-        running.incrementAndGet();
         CompletableFuture<HashKVResponse> pending = member.startSlow(MaintenanceGrpc.getHashKVMethod(), request);
         try {
             KvHash own = log.store().computeHash(revision, compacted, canceled);
@@ -122,8 +176,6 @@ final class HashCheck {
                 return null;
             }
             throw e;
-        } finally {
-            running.decrementAndGet();
         }
     }
 }

@@ -5,23 +5,15 @@
 package dev.nightjar.standby;
 
 import com.google.protobuf.UnsafeByteOperations;
-import dev.nightjar.clientcore.Rpc;
-import dev.nightjar.proto.etcdserverpb.WatchResponse;
 import dev.nightjar.proto.internal.StandbyCommand;
 import dev.nightjar.proto.v1.Changes;
 import dev.nightjar.proto.v1.Event;
-import dev.nightjar.proto.v1.Reset;
-import dev.nightjar.proto.v1.SubscribeResponse;
-import dev.nightjar.standby.SourceMember.Responses;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 
-/**
- * Proposes the source's revisions, from a watch of all keys or, if the source is Nightjar, a subscription. An entry holds
- * whole revisions, and a larger one is staged. Not thread-safe.
- */
-final class ChangeStream implements AutoCloseable {
+/** Proposes the source's revisions. An entry holds whole revisions, and a larger one is staged. Not thread-safe. */
+final class ChangeWriter {
 
     /** A revision must fit into one frame of the store, which has 2 GiB. */
     private static final long MAX_REVISION_BYTES = 3L << 29;
@@ -32,8 +24,7 @@ final class ChangeStream implements AutoCloseable {
     /** An entry that is not full waits while this many are in flight. */
     private static final int MAX_PARTIAL_ENTRIES = 2;
 
-    private final Responses responses;
-    private final boolean subscription;
+    private final long skippedRevision;
     private final StandbyLog.Pipeline pipeline;
 
     /** The whole revisions that have not been proposed. */
@@ -51,56 +42,23 @@ final class ChangeStream implements AutoCloseable {
     /** An upper bound on the stored size of the open revision; 0 if none is open. */
     private long revisionBytes;
 
-    /** Starts after the standby's newest revision. */
-    ChangeStream(SourceMember member, StandbyLog log) {
+    /**
+     * Starts after the standby's newest revision. No other changes may be in flight.
+     *
+     * @param onApplied runs when an entry has been applied; must not block
+     */
+    ChangeWriter(StandbyLog log, Runnable onApplied) {
         revision = log.revision();
-        Responses subscribed = member.subscribeAfter(revision);
-        subscription = subscribed != null;
-        responses = subscribed != null ? subscribed : member.watchFrom(revision + 1);
-        pipeline = log.new Pipeline(responses::wake);
+        skippedRevision = revision;
+        pipeline = log.new Pipeline(onApplied);
     }
 
-    /** Handles the next response, or waits briefly for one. */
-    void step() {
-        byte[] message = responses.poll();
-        if (message == null) {
-            if (pipeline.pending() < MAX_PARTIAL_ENTRIES) {
-                flush();
-            }
-            var _ = responses.await(StandbyLog.POLL_MILLIS);
-        } else if (subscription) {
-            add(Rpc.parse(SubscribeResponse.parser(), message));
-        } else {
-            add(Rpc.parse(WatchResponse.parser(), message));
-        }
-    }
-
-    private void add(SubscribeResponse response) {
-        if (response.hasReset() && response.getReset().getReason() != Reset.Reason.INITIAL) {
-            throw StandbyException.transientFailure("the source has reset the subscription: "
-                    + response.getReset().getReason());
-        }
-        response.getChanges().getEventsList().forEach(this::add);
-        if (response.getResumeRevision() != 0) {
-            endRevision();
-        }
-    }
-
-    private void add(WatchResponse response) {
-        if (response.getCanceled()) {
-            throw StandbyException.transientFailure(
-                    response.getCompactRevision() != 0
-                            ? "the source has compacted revisions that the standby needs"
-                            : "the source has canceled the watch: " + response.getCancelReason());
-        }
-        response.getEventsList().forEach(event -> add(Rpc.parse(Event.parser(), event.toByteArray())));
-        if (response.getEventsCount() > 0 && !response.getFragment()) {
-            endRevision();
-        }
-    }
-
-    private void add(Event event) {
+    /** Adds the next event. Ignores one that the standby had at the start, because a watch and a snapshot overlap. */
+    void add(Event event) {
         long eventRevision = event.getKv().getModRevision();
+        if (eventRevision <= skippedRevision && revision == skippedRevision) {
+            return;
+        }
         if (eventRevision != revision || revisionBytes == 0) {
             endRevision();
             if (eventRevision != revision + 1) {
@@ -120,7 +78,8 @@ final class ChangeStream implements AutoCloseable {
         }
     }
 
-    private void endRevision() {
+    /** Declares that the last event was the end of its revision. */
+    void endRevision() {
         if (stagedBytes > 0) {
             stageOpen();
             pipeline.add(StandbyCommand.newBuilder().setStagedRevision(stagedBytes));
@@ -153,8 +112,16 @@ final class ChangeStream implements AutoCloseable {
         }
     }
 
-    @Override
-    public void close() {
-        responses.close();
+    /** Call when no event is waiting. Proposes the whole revisions, unless enough entries are in flight. */
+    void onIdle() {
+        if (pipeline.pending() < MAX_PARTIAL_ENTRIES) {
+            flush();
+        }
+    }
+
+    /** Waits until all whole revisions have been applied. */
+    void finish() {
+        flush();
+        pipeline.drain();
     }
 }

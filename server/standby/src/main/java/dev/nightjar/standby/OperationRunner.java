@@ -1,0 +1,402 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.standby;
+
+import dev.nightjar.base.ThreadTracker;
+import dev.nightjar.clientcore.Rpc;
+import dev.nightjar.fs.FileErrors;
+import dev.nightjar.mvcc.stamp.RevisionClock;
+import dev.nightjar.proto.internal.ForcedPromotion;
+import dev.nightjar.proto.internal.StandbyCommand;
+import dev.nightjar.proto.internal.StandbyState;
+import dev.nightjar.proto.v1.Reset;
+import dev.nightjar.proto.v1.SourceAddress;
+import dev.nightjar.proto.v1.SourceAddress.Outcome;
+import dev.nightjar.proto.v1.StandbyStatus.State;
+import dev.nightjar.proto.v1.SubscribeResponse;
+import dev.nightjar.standby.Action.HashTarget;
+import dev.nightjar.standby.Action.LeaseScope;
+import dev.nightjar.standby.Action.Operation;
+import dev.nightjar.standby.Result.Done;
+import dev.nightjar.standby.Result.SourceStatus;
+import dev.nightjar.standby.Result.StreamEnd;
+import dev.nightjar.standby.Result.Verdict;
+import dev.nightjar.standby.SourceMember.Responses;
+import dev.nightjar.state.apply.CommandType;
+import dev.nightjar.state.apply.LeaseCommand.LeaseRenewals;
+import dev.nightjar.state.lease.Lease;
+import dev.nightjar.state.lease.Lessor;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Carries out the operations of {@link StandbyPolicy} during one term, each on a thread that may block, and reports their
+ * results as events. It does not retry, and decides nothing. Thread-safe.
+ */
+final class OperationRunner implements AutoCloseable {
+
+    private static final Logger LOG = LoggerFactory.getLogger(OperationRunner.class);
+
+    /** More revisions than a source can have made since the last contact. */
+    private static final long FORCED_REVISION_MARGIN = 1_000_000_000;
+
+    private static final int RELEASES_PER_ENTRY = 4096;
+
+    private final @Nullable StandbyConfig config;
+    private final LocalCluster cluster;
+    private final StandbyLog log;
+    private final Snapshots snapshots;
+    private final SourceProgress progress;
+    private final Consumer<StandbyEvent> events;
+    private final ThreadTracker threads = new ThreadTracker();
+    private final ExecutorService executor = Executors.newCachedThreadPool(threads.factory("nightjar-standby"));
+
+    private volatile boolean closed;
+    private volatile @Nullable Source source;
+    private volatile @Nullable Connection connection;
+    private volatile @Nullable EtcdWatch watch;
+
+    /** The connected member, and what keeps state about it. */
+    private record Connection(
+            Source source, SourceMember member, boolean etcd, Verifier verifier, LeaseSync leases, UserSync users) {}
+
+    /** @param config null if this member has no {@code --standby-of} */
+    OperationRunner(
+            @Nullable StandbyConfig config,
+            LocalCluster cluster,
+            StandbyLog log,
+            Snapshots snapshots,
+            SourceProgress progress,
+            Consumer<StandbyEvent> events) {
+        this.config = config;
+        this.cluster = cluster;
+        this.log = log;
+        this.snapshots = snapshots;
+        this.progress = progress;
+        this.events = events;
+    }
+
+    /** Starts an operation. Does not block. */
+    void start(Operation operation) {
+        executor.execute(() -> events.accept(new StandbyEvent.Completed(operation, resultOf(operation))));
+    }
+
+    /** See {@link Action.Disconnect}. Does not block. */
+    void disconnect() {
+        Source current = source;
+        if (current != null) {
+            current.abort();
+        }
+    }
+
+    /** See {@link Action.StopWatch}. Does not block. */
+    void stopWatch() {
+        EtcdWatch current = watch;
+        if (current != null) {
+            current.stop();
+        }
+    }
+
+    /** See {@link LocalState#receivedRevision}. */
+    long receivedRevision() {
+        EtcdWatch current = watch;
+        return current == null ? 0 : current.receivedRevision();
+    }
+
+    /**
+     * Returns the revision that a linearizable read must see. Blocks.
+     *
+     * @throws StandbyException if the source has been fenced, because newer writes may then have gone elsewhere
+     */
+    long readRevision() {
+        SourceMember member = connection().member;
+        long revision = member.revisionFrom(log.revision());
+        // The member has now applied every alarm that was raised before this call.
+        if (!Fence.others(log.state(), Fence.in(member.status())).isEmpty()) {
+            throw StandbyException.refused(StandbyPolicy.FENCED_BY_OTHER);
+        }
+        return revision;
+    }
+
+    private Connection connection() {
+        Connection current = connection;
+        if (current == null) {
+            throw StandbyException.transientFailure("the standby is not connected to its source");
+        }
+        return current;
+    }
+
+    private Result resultOf(Operation operation) {
+        try {
+            return operation instanceof Action.Command command
+                    ? commit(command)
+                    : operation instanceof Action.Connect ? connect() : call(operation, connection());
+        } catch (IOException e) {
+            return new Result.Failed(StandbyException.refused(FileErrors.describe(e)));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return new Result.Failed(StandbyException.of(new CancellationException()));
+        } catch (RuntimeException e) {
+            return new Result.Failed(StandbyException.of(e));
+        }
+    }
+
+    // ---- Commands
+
+    private Result commit(Action.Command command) {
+        switch (command) {
+            case Action.Settle _ -> log.settle();
+            case Action.Save(StandbyState expected, StandbyState next) -> {
+                return Done.of(log.compareAndSet(expected, withContact(next).build()));
+            }
+            case Action.Compact(long revision) -> log.compact(revision);
+            case Action.Force(StandbyState next) -> force(withContact(next));
+            case Action.ReleaseLeases _ -> releaseLeases();
+        }
+        return Done.COMPLETE;
+    }
+
+    /** After a promotion, the logged revision of the source is that of the reported conflict. */
+    private StandbyState.Builder withContact(StandbyState state) {
+        StandbyState.Builder next = state.toBuilder();
+        if (log.registries().standby().isReadOnly()) {
+            progress.addContact(next.getStatusBuilder());
+        }
+        return next;
+    }
+
+    private void force(StandbyState.Builder next) {
+        long highest = Math.max(log.revision(), next.getStatus().getSourceRevision());
+        long revision = Math.max(
+                highest + FORCED_REVISION_MARGIN,
+                RevisionClock.INITIAL.including(highest, cluster.millis()).next(cluster.millis()));
+        log.commit(StandbyCommand.newBuilder()
+                .setForce(ForcedPromotion.newBuilder().setState(next).setRevision(revision)));
+    }
+
+    private void releaseLeases() {
+        long[] ids = log.registries().lessor().all().stream()
+                .filter(Lease::isHeld)
+                .mapToLong(Lease::id)
+                .toArray();
+        for (int start = 0; start < ids.length; start += RELEASES_PER_ENTRY) {
+            long[] some = Arrays.copyOfRange(ids, start, Math.min(ids.length, start + RELEASES_PER_ENTRY));
+            log.await(log.propose(CommandType.LEASE_RENEW, new LeaseRenewals(some, Lessor.NO_TIME).encode()));
+        }
+    }
+
+    // ---- Connecting
+
+    private Result connect() {
+        closeSource();
+        long clusterId = log.status().getSourceClusterId();
+        try {
+            Source opened = openSource();
+            SourceMember member = opened.connect(clusterId);
+            Connection connected = new Connection(
+                    opened,
+                    member,
+                    member.isEtcd(),
+                    new Verifier(cluster, log, opened::isAborted),
+                    new LeaseSync(member, log),
+                    new UserSync(member, log));
+            connection = connected;
+            return new Result.Connected(connected.etcd);
+        } catch (RuntimeException e) {
+            log.requireLeading();
+            List<CompletableFuture<SourceAddress>> probes = SourceAddresses.of(log.state()).stream()
+                    .map(address -> CompletableFuture.supplyAsync(() -> probe(address, clusterId), executor))
+                    .toList();
+            return new Result.Unreachable(
+                    StandbyException.of(e),
+                    probes.stream().map(CompletableFuture::join).toList());
+        }
+    }
+
+    private Source openSource() {
+        if (config == null) {
+            throw StandbyException.refused("the standby's leader runs without --standby-of");
+        }
+        Source opened = new Source(config, log.state(), cluster.clusterId());
+        source = opened;
+        if (closed) {
+            opened.abort();
+        }
+        return opened;
+    }
+
+    private SourceAddress probe(SourceAddress address, long clusterId) {
+        boolean own = address.getPeer()
+                && cluster.registries().members().all().stream()
+                        .flatMap(member -> member.getPeerURLsList().stream())
+                        .anyMatch(url -> SourceAddresses.isSame(url, address.getUrl()));
+        if (own) {
+            return address.toBuilder().setOutcome(Outcome.THIS_CLUSTER).build();
+        }
+        SourceAddress tried = AddressProbe.probe(address);
+        Source opened = source;
+        return opened != null && tried.getOutcome() == Outcome.RESPONDED ? opened.identify(tried, clusterId) : tried;
+    }
+
+    private void closeSource() {
+        Source old = source;
+        source = null;
+        connection = null;
+        if (old != null) {
+            old.close();
+        }
+    }
+
+    // ---- Calls
+
+    private Result call(Operation operation, Connection current) throws IOException, InterruptedException {
+        SourceMember member = current.member;
+        return switch (operation) {
+            case Action.Poll(boolean testFence) -> poll(member, testFence);
+            case Action.RaiseFence(long id) -> {
+                LOG.warn("fencing the source with a CORRUPT alarm");
+                Fence.raise(member, id);
+                yield Done.COMPLETE;
+            }
+            case Action.LiftFence(long id) -> {
+                Fence.lift(member, id);
+                LOG.warn("lifted the fence of a promotion that was not completed");
+                yield Done.COMPLETE;
+            }
+            case Action.ReadChangedKeys(long after, long last, boolean mayScan) ->
+                new Result.ChangedKeys(ChangedKeys.read(member, after, last, mayScan));
+            case Action.Verify(boolean byHash) ->
+                verdict(byHash ? current.verifier.compareHashes(member) : current.verifier.compareLastChanges(member));
+            case Action.Follow(Duration snapshotTimeout) -> follow(current, snapshotTimeout);
+            case Action.CompareHashes(HashTarget target) -> compareHashes(current, target);
+            case Action.CopyLeases(LeaseScope scope, boolean throttled) ->
+                Done.of(
+                        scope == LeaseScope.UNKNOWN_TTLS
+                                ? current.leases.copyUnknown()
+                                : current.leases.copyAll(scope == LeaseScope.LIST_AND_ALL_TTLS, throttled));
+            case Action.CopyPermissions _ -> {
+                current.users.copyPermissions();
+                yield new Result.AuthRevision(current.users.revision());
+            }
+            case Action.CopyPasswords(Duration timeout) -> {
+                try (SourceMember other = connectToFollower(current)) {
+                    current.users.copyPasswords(snapshots.readAuth(other, log, timeout));
+                }
+                yield new Result.AuthRevision(current.users.revision());
+            }
+            case Action.Command _, Action.Connect _ -> throw new IllegalArgumentException("not a call: " + operation);
+        };
+    }
+
+    private SourceStatus poll(SourceMember member, boolean testFence) {
+        SourceStatus status = member.poll(
+                log.registries().standby().isReadOnly()
+                        ? log.store().compactedRevision()
+                        : log.state().getSourceCompactedRevision(),
+                testFence ? log.state().getLastFence() : 0);
+        if (log.status().getState() != State.HALTED) {
+            progress.record(status.revision(), log.revision(), cluster.millis());
+        }
+        return status;
+    }
+
+    private static Verdict verdict(boolean equal) {
+        return equal ? Verdict.EQUAL : Verdict.UNKNOWN;
+    }
+
+    /** A hash or a snapshot would delay the changes from the connected member, which may also have become the leader. */
+    private static SourceMember connectToFollower(Connection current) {
+        return current.source.connect(current.member.clusterId(), current.member.memberId());
+    }
+
+    private static Verdict compareHashes(Connection current, HashTarget target) {
+        if (target == HashTarget.CONNECTED_MEMBER) {
+            return verdict(current.verifier.compareHashes(current.member));
+        }
+        try (SourceMember other = connectToFollower(current)) {
+            return target == HashTarget.FOLLOWER_ONLY && other.wasLeader()
+                    ? Verdict.NO_FOLLOWER
+                    : verdict(current.verifier.compareHashes(other));
+        }
+    }
+
+    private Result follow(Connection current, @Nullable Duration snapshotTimeout)
+            throws IOException, InterruptedException {
+        log.settle();
+        if (current.etcd
+                && snapshotTimeout == null
+                && current.member.revision() - log.revision() > SourceCosts.MAX_BACKLOG_REVISIONS) {
+            return StreamEnd.BEHIND; // this process has stalled since the decision
+        }
+        // Opened before the snapshot is taken, so that it covers everything after that.
+        try (EtcdWatch opened = current.etcd
+                ? new EtcdWatch(current.member, snapshotTimeout == null ? log.revision() + 1 : 0, cluster.directory())
+                : null) {
+            watch = opened;
+            if (snapshotTimeout != null && !snapshots.load(current.member, log, snapshotTimeout)) {
+                return StreamEnd.NO_SPACE;
+            }
+            LOG.atInfo().addKeyValue("revision", log.revision()).log("following the source");
+            events.accept(new StandbyEvent.Streaming());
+            return opened != null ? opened.copy(log, this::hasSpace) : copySubscription(current.member);
+        } finally {
+            watch = null;
+        }
+    }
+
+    private boolean hasSpace() {
+        return cluster.checkCapacity() == null;
+    }
+
+    /** Unlike a watcher of etcd, a subscriber that is behind costs the source no more than the changes that it reads. */
+    private StreamEnd copySubscription(SourceMember member) {
+        try (Responses responses = member.subscribeAfter(log.revision())) {
+            ChangeWriter writer = new ChangeWriter(log, responses::wake);
+            while (hasSpace()) {
+                log.requireLeading();
+                byte[] message = responses.poll();
+                if (message == null) {
+                    writer.onIdle();
+                    var _ = responses.await(StandbyLog.POLL_MILLIS);
+                } else {
+                    add(Rpc.parse(SubscribeResponse.parser(), message), writer);
+                }
+            }
+            writer.finish();
+            return StreamEnd.NO_SPACE;
+        }
+    }
+
+    private static void add(SubscribeResponse response, ChangeWriter writer) {
+        if (response.hasReset() && response.getReset().getReason() != Reset.Reason.INITIAL) {
+            throw StandbyException.transientFailure("the source has reset the subscription: "
+                    + response.getReset().getReason());
+        }
+        response.getChanges().getEventsList().forEach(writer::add);
+        if (response.getResumeRevision() != 0) {
+            writer.endRevision();
+        }
+    }
+
+    /** Waits until no operation proposes anything. Call it only when this member no longer leads in the term. */
+    @Override
+    public void close() {
+        closed = true;
+        disconnect();
+        executor.shutdown();
+        threads.join();
+        closeSource();
+    }
+}

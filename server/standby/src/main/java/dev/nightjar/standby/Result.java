@@ -1,0 +1,73 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.standby;
+
+import dev.nightjar.proto.etcdserverpb.Member;
+import dev.nightjar.proto.v1.SourceAddress;
+import java.util.List;
+
+/** How an {@link Action.Operation} has ended. */
+sealed interface Result {
+
+    enum Done implements Result {
+        COMPLETE,
+        INCOMPLETE;
+
+        static Done of(boolean complete) {
+            return complete ? COMPLETE : INCOMPLETE;
+        }
+    }
+
+    record Failed(StandbyException error) implements Result {}
+
+    /** @param etcd false if the source is Nightjar */
+    record Connected(boolean etcd) implements Result {}
+
+    /** No member could be used, and every known address has been tried. */
+    record Unreachable(StandbyException error, List<SourceAddress> addresses) implements Result {}
+
+    /**
+     * What the connected member has reported.
+     *
+     * @param revision from a linearizable read
+     * @param raftIndex an index whose entries {@code revision} includes
+     * @param fileBytes the size of a snapshot
+     * @param usedBytes the size of the keys and their history
+     * @param fences the member IDs of the {@code CORRUPT} alarms
+     * @param acceptsWrites false unless that was tested
+     */
+    record SourceStatus(
+            long revision,
+            long compactedRevision,
+            long raftIndex,
+            long fileBytes,
+            long usedBytes,
+            List<Long> fences,
+            List<Member> members,
+            boolean acceptsWrites)
+            implements Result {}
+
+    /** The result of a comparison. If the data differs, the operation fails instead. */
+    enum Verdict implements Result {
+        EQUAL,
+        /** The source has compacted what would be compared. */
+        UNKNOWN,
+        NO_FOLLOWER
+    }
+
+    /** Why a stream of changes has ended although the source works. */
+    enum StreamEnd implements Result {
+        /** The watch was canceled, because it was behind or the standby did not read it. */
+        BEHIND,
+        RESPONSE_TOO_LARGE,
+        NO_SPACE
+    }
+
+    /** The source's auth revision when its permissions were last copied. */
+    record AuthRevision(long revision) implements Result {}
+
+    /** @param keys a description for operators */
+    record ChangedKeys(String keys) implements Result {}
+}
