@@ -19,6 +19,7 @@ import dev.nightjar.bench.recovery.RestartScenario;
 import dev.nightjar.bench.recovery.StartUpScenario;
 import dev.nightjar.bench.result.Row;
 import dev.nightjar.bench.scenario.Scenario;
+import dev.nightjar.bench.standby.HarmScenario;
 import dev.nightjar.bench.standby.PromotionScenario;
 import dev.nightjar.bench.standby.StandbyScenario;
 import dev.nightjar.bench.topology.DegradedScenario;
@@ -57,6 +58,7 @@ final class Scenarios {
                 new BackupScenario(),
                 new BackupWeekScenario(),
                 new StandbyScenario(),
+                new HarmScenario(),
                 new PromotionScenario(),
                 new ClientSpeedScenario(),
                 new ClientRecoveryScenario()));

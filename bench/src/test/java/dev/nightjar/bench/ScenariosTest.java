@@ -32,6 +32,7 @@ import dev.nightjar.bench.result.Row;
 import dev.nightjar.bench.scenario.Scale;
 import dev.nightjar.bench.scenario.Scenario;
 import dev.nightjar.bench.scenario.Trial;
+import dev.nightjar.bench.standby.HarmScenario;
 import dev.nightjar.bench.standby.PromotionScenario;
 import dev.nightjar.bench.standby.StandbyScenario;
 import dev.nightjar.proto.etcdserverpb.LeaseGrpc;
@@ -198,7 +199,7 @@ class ScenariosTest {
     void standby_scenarios_report_the_cost_the_lag_and_the_pause() throws IOException, InterruptedException {
         StringWriter output = new StringWriter();
 
-        int failures = runner(output).run(List.of(new StandbyScenario(), new PromotionScenario()));
+        int failures = runner(output).run(List.of(new StandbyScenario(), new HarmScenario(), new PromotionScenario()));
 
         assertThat(failures).as(output.toString()).isZero();
         assertThat(Results.read(directory).rows())
@@ -208,6 +209,7 @@ class ScenariosTest {
                         "Source with a watcher",
                         "Source with a standby",
                         "Lag of a standby",
+                        "Far behind, median",
                         "Bootstrap of 1 MB",
                         "Promotion of 1 MB, pause of writes");
         assertNothingIsLeft();

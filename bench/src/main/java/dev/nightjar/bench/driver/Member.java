@@ -205,8 +205,20 @@ public final class Member {
 
     /** Stops the process with SIGSTOP. Its connections stay open until it is killed. */
     public void suspend() throws IOException, InterruptedException {
-        if (new ProcessBuilder("sh", "-c", "kill -STOP " + pid()).start().waitFor() != 0) {
-            throw failure("could not be stopped");
+        signal("STOP");
+    }
+
+    /** Lets a suspended process continue. */
+    public void resume() throws IOException, InterruptedException {
+        signal("CONT");
+    }
+
+    private void signal(String name) throws IOException, InterruptedException {
+        if (new ProcessBuilder("sh", "-c", "kill -" + name + " " + pid())
+                        .start()
+                        .waitFor()
+                != 0) {
+            throw failure("could not be sent SIG" + name);
         }
     }
 

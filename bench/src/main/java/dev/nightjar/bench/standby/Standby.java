@@ -7,13 +7,13 @@ package dev.nightjar.bench.standby;
 import dev.nightjar.bench.driver.Client;
 import dev.nightjar.bench.driver.Cluster;
 import dev.nightjar.bench.driver.ClusterSpec;
-import dev.nightjar.bench.driver.Delays;
-import dev.nightjar.bench.driver.Member;
 import dev.nightjar.bench.load.Check;
 import dev.nightjar.bench.result.Row;
 import dev.nightjar.bench.scenario.Trial;
 import dev.nightjar.proto.etcdserverpb.HashKVRequest;
 import dev.nightjar.proto.etcdserverpb.MaintenanceGrpc;
+import dev.nightjar.proto.v1.AdminGrpc;
+import dev.nightjar.proto.v1.VerifyStandbyRequest;
 import java.io.IOException;
 import java.time.Duration;
 
@@ -25,16 +25,26 @@ import java.time.Duration;
 record Standby(Cluster source, Cluster cluster, Duration bootstrapTime) implements AutoCloseable {
     static Standby start(Trial trial, Cluster source) throws IOException, InterruptedException {
         Cluster cluster = trial.open(ClusterSpec.of(1).withManualStart());
-        Member member = cluster.members().getFirst();
-        member.start("--standby-of=" + source.members().getFirst().clientUrl());
-        Duration bootstrapTime = member.awaitReady();
+        new Standby(source, cluster, Duration.ZERO).launch();
+        Standby standby =
+                new Standby(source, cluster, cluster.members().getFirst().awaitReady());
         // etcd applies no writes while it computes a hash, so the first comparison must not overlap a measurement.
-        long deadline = System.nanoTime() + Client.TIMEOUT.toNanos();
-        while (member.metric("nightjar_standby_verified_revision") == 0) {
-            Check.that(deadline - System.nanoTime() > 0, "the standby must compare its hash with the source's");
-            Delays.waitFor(Duration.ofMillis(100));
+        standby.verify();
+        return standby;
+    }
+
+    /** Starts the process without waiting for it. */
+    void launch() throws IOException {
+        cluster.members()
+                .getFirst()
+                .start("--standby-of=" + source.members().getFirst().clientUrl());
+    }
+
+    /** Makes the standby compare its hash with the source's. */
+    void verify() throws InterruptedException {
+        try (Client client = cluster.connect(0)) {
+            Client.await(client.call(AdminGrpc.getVerifyStandbyMethod(), VerifyStandbyRequest.getDefaultInstance()));
         }
-        return new Standby(source, cluster, bootstrapTime);
     }
 
     static Row.Builder row(String name) {
