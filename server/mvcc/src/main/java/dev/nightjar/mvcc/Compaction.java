@@ -7,6 +7,7 @@ package dev.nightjar.mvcc;
 import dev.nightjar.mvcc.index.IndexCompaction;
 import dev.nightjar.mvcc.index.IndexSnapshot;
 import dev.nightjar.mvcc.index.KeyIndex;
+import dev.nightjar.mvcc.index.ReplayCompaction;
 import dev.nightjar.mvcc.storage.IndexSnapshotWriter;
 import dev.nightjar.mvcc.storage.RecordStore;
 import dev.nightjar.mvcc.storage.StoreFailedException;
@@ -43,8 +44,6 @@ public final class Compaction implements CompactionStatus, RecordStore.MergeInde
 
     private static final int SLABS_PER_STEP = 16;
 
-    private static final long MIN_REPLAY_LIMIT_BYTES = 1 << 20;
-
     /** A snapshot is written on close only if startup would otherwise replay at least this much. */
     static final long MIN_REPLAY_BYTES_FOR_FINAL_SNAPSHOT = 1 << 20;
 
@@ -62,9 +61,6 @@ public final class Compaction implements CompactionStatus, RecordStore.MergeInde
 
     /** The number of consecutive compactions that have begun while an index snapshot was due. */
     private int compactionsWhileSnapshotDue;
-
-    /** The size of the index at which a replay compacts it next. */
-    private long replayLimitBytes = MIN_REPLAY_LIMIT_BYTES;
 
     /** Whether the index waits until a full queue of dropped changes is empty. */
     private boolean drainingQueue;
@@ -143,19 +139,12 @@ public final class Compaction implements CompactionStatus, RecordStore.MergeInde
         indexCompactedRevision = Math.max(loadedRevision, target);
     }
 
-    /**
-     * Keeps the garbage in the log from filling the memory while an index is built without a snapshot.
-     *
-     * @param revision of the change that is replayed next
-     */
-    synchronized void compactIndexDuringReplay(long revision) {
-        if (index.offHeapBytes() > replayLimitBytes && revision <= published.compactedRevision()) {
-            IndexCompaction.compactAll(index, revision - 1, this::dropAtStartup);
-            replayLimitBytes = MIN_REPLAY_LIMIT_BYTES + index.offHeapBytes() / 8 * 9;
-        }
+    /** Returns what keeps the garbage in the log from filling the memory while the index is built without a snapshot. */
+    ReplayCompaction newReplayCompaction() {
+        return new ReplayCompaction(index, this::dropAtStartup);
     }
 
-    private void dropAtStartup(long address) {
+    private synchronized void dropAtStartup(long address) {
         records.drop(address);
         if (records.isReleaseQueueFull()) {
             while (releaseStep(Long.MAX_VALUE)) {}

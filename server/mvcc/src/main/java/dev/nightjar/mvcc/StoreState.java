@@ -6,6 +6,7 @@ package dev.nightjar.mvcc;
 
 import dev.nightjar.mvcc.index.IndexSnapshot;
 import dev.nightjar.mvcc.index.KeyIndex;
+import dev.nightjar.mvcc.index.ReplayCompaction;
 import dev.nightjar.mvcc.rows.RowTable;
 import dev.nightjar.mvcc.rows.RowTypes;
 import dev.nightjar.mvcc.rows.Rows;
@@ -100,9 +101,11 @@ final class StoreState {
         if (hasSnapshot) {
             records.replay(replay);
         } else {
+            ReplayCompaction replayCompaction = compaction.newReplayCompaction();
+            long compactedRevision = records.last().compactedRevision();
             records.replay((address, record) -> {
                 if (record.type().isChange()) {
-                    compaction.compactIndexDuringReplay(record.revision());
+                    replayCompaction.beforeChange(record.revision(), compactedRevision);
                 }
                 replay.record(address, record);
             });

@@ -6,6 +6,7 @@ package dev.nightjar.mvcc.offline;
 
 import dev.nightjar.mvcc.index.ChangeWord;
 import dev.nightjar.mvcc.index.KeyIndex;
+import dev.nightjar.mvcc.index.ReplayCompaction;
 import dev.nightjar.mvcc.stamp.Stamp;
 import dev.nightjar.mvcc.storage.Frame;
 import dev.nightjar.mvcc.storage.Frame.RecordFields;
@@ -13,6 +14,7 @@ import dev.nightjar.mvcc.storage.FrameInfo;
 import dev.nightjar.mvcc.storage.RecordStore;
 import dev.nightjar.proto.mvccpb.KeyValue;
 import java.io.IOException;
+import java.util.function.LongSupplier;
 
 /**
  * Writes the history of another store into an empty one, preserving revisions. Changes must be supplied in revision
@@ -27,12 +29,19 @@ public final class HistoryWriter implements AutoCloseable {
 
     private final RecordStore records;
     private final KeyIndex index = new KeyIndex();
+    private final ReplayCompaction compaction = new ReplayCompaction(index, _ -> {});
+    private final LongSupplier compactedRevision;
     private final RecordFields fields = new RecordFields();
     private Frame frame;
     private FrameInfo last;
 
-    /** Creates a writer that takes ownership of an empty record store. */
-    public HistoryWriter(RecordStore records) {
+    /**
+     * Creates a writer that takes ownership of an empty record store.
+     *
+     * @param compactedRevision how far the other store is known to be compacted so far, or -1
+     */
+    public HistoryWriter(RecordStore records, LongSupplier compactedRevision) {
+        this.compactedRevision = compactedRevision;
         this.records = records;
         this.last = records.last();
         this.frame = records.begin();
@@ -85,6 +94,7 @@ public final class HistoryWriter implements AutoCloseable {
             records.append(frame, last);
             frame = records.begin();
         }
+        compaction.beforeChange(revision, compactedRevision.getAsLong());
         last = last.withRevisions(revision, -1);
         fields.revision = revision;
         fields.sub = sub;

@@ -8,6 +8,7 @@ import dev.nightjar.mvcc.StoreReplay;
 import dev.nightjar.mvcc.index.IndexCompaction;
 import dev.nightjar.mvcc.index.IndexSnapshot;
 import dev.nightjar.mvcc.index.KeyIndex;
+import dev.nightjar.mvcc.index.ReplayCompaction;
 import dev.nightjar.mvcc.rows.Row;
 import dev.nightjar.mvcc.rows.Rows;
 import dev.nightjar.mvcc.storage.IndexSnapshotReader;
@@ -31,7 +32,19 @@ record OfflineIndex(KeyIndex index, Rows rows) implements AutoCloseable {
         OfflineIndex loaded = new OfflineIndex(index, rows);
         boolean complete = false;
         try {
-            log.replay(snapshot, new StoreReplay(loaded.index, loaded.rows));
+            StoreReplay replay = new StoreReplay(loaded.index, loaded.rows);
+            ReplayCompaction compaction = new ReplayCompaction(index, log::drop);
+            log.replay(
+                    snapshot,
+                    snapshot != null
+                            ? replay
+                            : (address, record) -> {
+                                if (record.type().isChange()) {
+                                    compaction.beforeChange(
+                                            record.revision(), log.last().compactedRevision());
+                                }
+                                replay.record(address, record);
+                            });
             IndexCompaction.compactAll(index, log.last().compactedRevision(), log::drop);
             complete = true;
             return loaded;

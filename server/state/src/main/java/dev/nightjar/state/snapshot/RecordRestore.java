@@ -39,7 +39,7 @@ public final class RecordRestore implements RestoreSource {
 
     /**
      * @param records with each revision once, in order
-     * @param compactedRevision called after the last record; -1 for none
+     * @param compactedRevision as of the records that have been read; -1 for none
      */
     public RecordRestore(BackupRecord.Cursor records, LongSupplier compactedRevision) {
         this.records = records;
@@ -48,7 +48,7 @@ public final class RecordRestore implements RestoreSource {
 
     @Override
     public void writeHistory(RecordStore target, long revisionBump) throws IOException {
-        try (HistoryWriter writer = new HistoryWriter(target)) {
+        try (HistoryWriter writer = new HistoryWriter(target, compactedRevision)) {
             for (BackupRecord record = records.next(); record != null; record = records.next()) {
                 apply(record, writer);
             }

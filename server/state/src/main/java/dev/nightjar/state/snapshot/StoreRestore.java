@@ -53,7 +53,7 @@ public final class StoreRestore implements RestoreSource {
             Buckets.STAMPS);
 
     /** The largest revision that the index can represent. */
-    static final long MAX_REVISION = (1L << 47) - 1;
+    public static final long MAX_REVISION = (1L << 47) - 1;
 
     /** Null for an empty store. */
     private final @Nullable Database source;
@@ -128,7 +128,7 @@ public final class StoreRestore implements RestoreSource {
 
     @Override
     public void writeHistory(RecordStore target, long revisionBump) throws IOException {
-        try (HistoryWriter writer = new HistoryWriter(target)) {
+        try (HistoryWriter writer = new HistoryWriter(target, () -> compactedRevision)) {
             if (source != null) {
                 StampBucket.Reader stamps = new StampBucket.Reader(source);
                 source.read(Buckets.KEY, (key, value) -> write(writer, stamps, key, value));
