@@ -85,6 +85,19 @@ public final class RevisionTimes {
         return lastMillis;
     }
 
+    /** Goes back from a time. What a jump has skipped does not count, because that time may never have passed. */
+    public long subtract(long millis, long durationMillis) {
+        long result = millis - durationMillis;
+        long end = millis;
+        for (Jump jump : jumps.reversed()) {
+            if (jump.fromMillis < jump.toMillis && jump.toMillis <= end && jump.toMillis > result) {
+                result -= jump.toMillis - jump.fromMillis;
+                end = jump.fromMillis;
+            }
+        }
+        return result;
+    }
+
     /** Returns the stamp of a revision with the corrections since it was stored. */
     public Stamp correct(long revision, Stamp stored) {
         long millis = correct(revision, stored.millis());

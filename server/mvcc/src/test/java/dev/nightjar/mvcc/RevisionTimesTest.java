@@ -15,7 +15,10 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The cases of wrong clocks that {@link MvccStoreModelTest} does not generate. Times are in days. */
 class RevisionTimesTest {
@@ -65,6 +68,18 @@ class RevisionTimesTest {
     @Test
     void clock_that_was_slightly_ahead_stops_the_time_until_it_has_caught_up() throws IOException {
         assertThat(write(0, 2, 1, 3)).containsExactly(0L, 2L, 2L, 3L);
+    }
+
+    /** Each list of days ends at 30, from where the retention of a day reaches back. */
+    @ParameterizedTest
+    @CsvSource({"28 29 30, 29", "0 1 30, 0", "29 30 -60 30, -61"})
+    void retention_does_not_count_the_time_that_a_jump_has_skipped(String days, long expectedDay) throws IOException {
+        var _ = write(Stream.of(days.split(" ")).mapToLong(Long::parseLong).toArray());
+
+        try (MvccStore store = MvccStore.open(StoreTestUtil.log(files, "/store"))) {
+            assertThat(store.times().subtract(START_MILLIS + 30 * DAY_MILLIS, DAY_MILLIS))
+                    .isEqualTo(START_MILLIS + expectedDay * DAY_MILLIS);
+        }
     }
 
     @Test

@@ -23,6 +23,7 @@ import dev.nightjar.node.membership.MembershipReconciler;
 import dev.nightjar.wire.memory.Resource;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -96,6 +97,8 @@ public final class NodeMaintenance {
                         defragmenter::forceSnapshot,
                         replication.consensus::snapshot)
                 .start(threads.maintenance);
+        long retentionMillis =
+                TimeUnit.NANOSECONDS.toMillis(settings.compaction().retention());
         new AutoCompaction(
                         settings.compaction(),
                         ticker,
@@ -106,8 +109,10 @@ public final class NodeMaintenance {
                         replication.writes::submitAutomatically,
                         new AutoCompaction.StoredTimes(
                                 replication.clock::millis,
+                                () -> store.times().lastMillis(),
                                 millis -> CompletableFuture.supplyAsync(
-                                        () -> store.findRevision(millis), threads.maintenance)))
+                                        () -> store.findRevision(store.times().subtract(millis, retentionMillis)),
+                                        threads.maintenance)))
                 .start();
 
         repeat(threads.directoryCheck, TICK_MILLIS, files::checkDirectories);

@@ -48,9 +48,14 @@ public final class AutoCompaction {
      * The times of revisions.
      *
      * @param clock the time that a new revision would get
-     * @param find looks up the revision at a time, on a thread that may wait for the disk
+     * @param newestMillis the time of the newest revision
+     * @param find looks up the revision that was current one retention before a time, on a thread that may wait for the
+     *     disk
      */
-    public record StoredTimes(LongSupplier clock, LongFunction<CompletableFuture<RevisionTimes.Lookup>> find) {}
+    public record StoredTimes(
+            LongSupplier clock,
+            LongSupplier newestMillis,
+            LongFunction<CompletableFuture<RevisionTimes.Lookup>> find) {}
 
     public AutoCompaction(
             CompactionSettings settings,
@@ -152,7 +157,8 @@ public final class AutoCompaction {
      * period or hour, whichever is shorter. The revision is sampled ten times per compaction interval.
      *
      * <p>The stored times stand in for the samples from before this member started. They are not used later, because a
-     * step of the wall clock would then compact history early.
+     * step of the wall clock would then compact history early. For the same reason, the time between the newest revision
+     * and the start does not count.
      */
     private final class PeriodicPolicy implements Policy {
         private static final long MAX_INTERVAL_NANOS = TimeUnit.HOURS.toNanos(1);
@@ -165,7 +171,7 @@ public final class AutoCompaction {
         private final long intervalNanos;
         private final ArrayDeque<Long> samples = new ArrayDeque<>();
         private final long startNanos = nanoTime.getAsLong();
-        private final long startMillis = storedTimes.clock().getAsLong();
+        private final long startMillis = storedTimes.newestMillis().getAsLong();
         private boolean first = true;
 
         PeriodicPolicy(long retentionNanos) {
@@ -195,13 +201,12 @@ public final class AutoCompaction {
             } else if (uptimeNanos >= retentionNanos) {
                 callback.accept(select(samples.getFirst()));
             } else {
-                // Uses the earlier of the clock at the start and the clock now, in case one of them is ahead.
                 long nowMillis = Math.min(
                         startMillis + TimeUnit.NANOSECONDS.toMillis(uptimeNanos),
                         storedTimes.clock().getAsLong());
                 Supervisor.observe(storedTimes
                         .find()
-                        .apply(nowMillis - TimeUnit.NANOSECONDS.toMillis(retentionNanos))
+                        .apply(nowMillis)
                         .whenCompleteAsync(
                                 (found, _) -> callback.accept(
                                         found != null && found.revision() > found.oldestRevision()

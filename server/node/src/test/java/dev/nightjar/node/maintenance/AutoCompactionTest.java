@@ -42,7 +42,10 @@ class AutoCompactionTest {
                         () -> revision,
                         () -> isLeader,
                         this::apply,
-                        new AutoCompaction.StoredTimes(() -> nowMillis + clockOffset.toMillis(), this::find))
+                        new AutoCompaction.StoredTimes(
+                                () -> nowMillis + clockOffset.toMillis(),
+                                () -> nowMillis,
+                                millis -> find(millis - TimeUnit.NANOSECONDS.toMillis(retention))))
                 .start();
         scheduler.advance(0);
     }
@@ -114,11 +117,11 @@ class AutoCompactionTest {
     }
 
     @Test
-    void clock_that_jumps_ahead_does_not_shorten_the_retention() {
+    void clock_that_is_ahead_from_the_start_does_not_shorten_the_retention() {
         oldestMillis = 0;
         advance(Duration.ofHours(4));
-        startPeriodic(Duration.ofHours(5));
         clockOffset = Duration.ofDays(365);
+        startPeriodic(Duration.ofHours(5));
 
         advance(Duration.ofMinutes(70));
 

@@ -196,6 +196,8 @@ class StampClusterTest {
             member.setClockOffset(Duration.ofHours(1));
             member.start();
             var _ = put(member, "new");
+            member.stop(); // the time after the newest revision does not count
+            member.start();
 
             try (ApiClient api = connect(member)) {
                 Await.until("a compaction", TIMEOUT, () -> api.findRevision(1).getCompacted());
