@@ -44,5 +44,10 @@
       <artifactId>awaitility</artifactId>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-fs</artifactId>
+      <type>test-jar</type>
+    </dependency>
   </dependencies>
 </project>

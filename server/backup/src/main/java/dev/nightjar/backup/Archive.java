@@ -47,6 +47,12 @@ public final class Archive implements AutoCloseable {
     /** In a list of old keys, stands for files without encryption. */
     public static final String NO_KEY = "none";
 
+    /** Added to the name of a branch's last file, it names the empty file that marks the branch as abandoned. */
+    static final String ABANDONED = ".abandoned";
+
+    /** Far more than the peer URLs of any cluster. */
+    private static final int MAX_RECORD_BYTES = 64 << 10;
+
     /** Kind, revision, sub-revision and three lengths. */
     private static final int RECORD_HEADER_BYTES = 1 + Long.BYTES + Integer.BYTES + 1 + 2 * Integer.BYTES;
 
@@ -280,6 +286,24 @@ public final class Archive implements AutoCloseable {
             throw new DamagedFileException(
                     part,
                     offset < MAGIC.length ? "is not a backup file" : "is altered, or the copy of another backup file");
+        }
+    }
+
+    /** Marks a branch as left behind, so that a restore takes it only on request. A further upload to it undoes that. */
+    public void abandon(Branch branch) throws IOException {
+        store.put(branch.entries().getLast().lastPart().name() + ABANDONED, new byte[0]);
+    }
+
+    List<List<String>> readVoters(ClusterRecord record) throws IOException {
+        try (InputStream in = store.open(record.name())) {
+            byte[] content = in.readNBytes(MAX_RECORD_BYTES);
+            if (ClusterRecord.checksum(content) != record.votersChecksum()) {
+                throw new IOException("the file " + record.name() + " is damaged; move it out of the archive");
+            }
+            return new String(content, StandardCharsets.UTF_8)
+                    .lines()
+                    .map(line -> List.of(line.split(",", -1)))
+                    .toList();
         }
     }
 

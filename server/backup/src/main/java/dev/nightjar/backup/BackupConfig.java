@@ -19,6 +19,8 @@ import org.jspecify.annotations.Nullable;
  * @param baseInterval the age at which a base is replaced
  * @param retention how far back a restore must remain possible
  * @param shutdownTimeout how long a member that stops tries to upload its last changes
+ * @param history the value of {@code --backup-restore-history}; empty if it is not set
+ * @param revisionBump what a restore at start adds to the revision; null to derive that from the archive
  */
 public record BackupConfig(
         ArchiveUrl url,
@@ -28,14 +30,18 @@ public record BackupConfig(
         Duration baseInterval,
         Duration retention,
         Duration shutdownTimeout,
-        Restore restore) {
+        Restore restore,
+        String history,
+        @Nullable Long revisionBump) {
 
     public boolean restoresAtStart() {
-        return restore != Restore.NEVER;
+        return restore == Restore.IF_EXISTS || restore == Restore.ALWAYS;
     }
 
-    /** Whether a sole member without data restores itself when it starts. */
+    /** Whether a member without data restores itself when it starts. */
     public enum Restore {
+        /** The operator has not said. A cluster that forms by itself does not start empty beside a backup. */
+        UNSET,
         NEVER,
         /** It starts empty only if the location exists and holds no backup. */
         IF_EXISTS,

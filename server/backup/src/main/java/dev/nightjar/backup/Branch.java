@@ -8,12 +8,21 @@ import dev.nightjar.backup.Catalog.Entry;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /** The finished uploads of one lineage, and the points that they can restore. Immutable. */
 public final class Branch {
+    /** A base or an empty delta has the time of its upload, which a member that lags may make this long after later changes. */
+    private static final long MAX_LAG_MILLIS = TimeUnit.DAYS.toMillis(1);
+
     private final String name;
     private final Lineage lineage;
 
@@ -76,6 +85,49 @@ public final class Branch {
     /** Returns the last upload, which a gap may keep from being restored. */
     public Upload newest() {
         return entries.getLast().upload();
+    }
+
+    /** Returns the names of the epochs that have led to this branch, as {@code HISTORY/EPOCH}. The newest is last. */
+    public List<String> epochNames() {
+        return lineage.epochs().stream()
+                .map(epoch -> "%016x/%016x".formatted(lineage.history(), epoch.id()))
+                .toList();
+    }
+
+    /**
+     * Returns whether a restore at start may take this branch instead of another one without asking. That is so after a
+     * server was killed during an upload, which completed only after its successor had restored itself:
+     *
+     * <ul>
+     *   <li>If the successor has changed nothing, the late upload has all the data.
+     *   <li>Otherwise the successor's clients have long been without the late changes, and must not lose their own.
+     * </ul>
+     *
+     * A server that has written anything after that restore was alive, and only the operator can choose.
+     */
+    public boolean supersedes(Branch other) {
+        if (lineage.history() != other.lineage.history()) {
+            return false;
+        }
+        List<Upload> own = uploadsOutside(other);
+        List<Upload> others = other.uploadsOutside(this);
+        if (own.stream().allMatch(Upload::isResume)) {
+            return false;
+        }
+        Upload resume = own.getFirst();
+        return others.stream().allMatch(Upload::isResume)
+                || (resume.isResume()
+                        && others.stream()
+                                .allMatch(late -> !late.isResume()
+                                        && late.millis() <= resume.millis()
+                                        && (late.isBase() || late.from() <= resume.from())));
+    }
+
+    private List<Upload> uploadsOutside(Branch other) {
+        return entries.stream()
+                .map(Entry::upload)
+                .filter(upload -> !other.lineage.contains(upload))
+                .toList();
     }
 
     /** Returns the periods that can be restored, oldest first, as far as the file names show. */
@@ -142,6 +194,43 @@ public final class Branch {
     }
 
     /**
+     * Fails if the last upload before a time, or the last one with a new revision, follows a later upload. The clock was then
+     * set back in between.
+     */
+    private void requireOrderedTimes(RestoreTarget target, long before) throws IOException {
+        List<Upload> uploads = entries.stream()
+                .map(Entry::upload)
+                .filter(upload -> upload.to() <= before)
+                .toList();
+        Set<Upload> changes = new HashSet<>();
+        long lastChange = before;
+        NavigableMap<Long, Long> revisions = new TreeMap<>();
+        for (Upload upload : uploads) {
+            Map.Entry<Long, Long> previous = revisions.lowerEntry(upload.to());
+            revisions.put(upload.to(), upload.revision());
+            if (!upload.isResume()
+                    && !target.isInFuture(upload.millis())
+                    && (previous == null || upload.revision() > previous.getValue())) {
+                changes.add(upload);
+                lastChange = upload.to();
+            }
+        }
+        for (Upload end : uploads) {
+            if (target.isAfter(end) && (end.to() == before || end.to() == lastChange)) {
+                for (Upload earlier : uploads) {
+                    long millis =
+                            earlier.millis() - (earlier.isBase() || !changes.contains(earlier) ? MAX_LAG_MILLIS : 0);
+                    if (earlier.to() <= end.to()
+                            && !target.isInFuture(earlier.millis())
+                            && UploadPolicy.isBehind(end.millis(), millis)) {
+                        throw target.ambiguous(end.describe() + " follows " + earlier.describe());
+                    }
+                }
+            }
+        }
+    }
+
+    /**
      * Returns a short chain that contains a target.
      *
      * @throws IOException if there is none
@@ -152,6 +241,9 @@ public final class Branch {
                     "revision " + target.revision() + " is not backed up; the backup ends at " + newest().describe());
         }
         long before = indexBefore(target);
+        if (target.isTime() && before >= 0) {
+            requireOrderedTimes(target, before);
+        }
         long needed = Math.min(before + 1, newest().to()); // the target is in the next delta, if there is one
         long wanted = indexOfNextRevision(before);
         Upload lastGood = null;

@@ -5,29 +5,40 @@
 package dev.nightjar.backup;
 
 import dev.nightjar.backup.Upload.Part;
-import dev.nightjar.mvcc.stamp.RevisionClock;
+import dev.nightjar.mvcc.stamp.RevisionBump;
 import dev.nightjar.state.cluster.Timeline;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
-import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The uploads in an archive, according to its file names. Immutable. */
 public final class Catalog {
+    /** A record of a change takes more than this. */
+    private static final long MIN_REVISION_BYTES = 24;
+
+    private static final long HOUR_MILLIS = TimeUnit.HOURS.toMillis(1);
+
+    /** Keeps a wrong time in the archive from hiding the write rate. */
+    private static final long MAX_AVERAGING_MILLIS = 7 * 24 * HOUR_MILLIS;
+
     private final Archive archive;
 
     /** Sorted by their end. */
     private final List<Entry> entries;
 
-    private final long foreignFiles;
+    private final Annotations annotations;
 
     /**
      * The files of one upload.
@@ -57,14 +68,72 @@ public final class Catalog {
         }
     }
 
-    private Catalog(Archive archive, List<Entry> entries, long foreignFiles) {
+    /** The files that are not uploads. */
+    private static final class Annotations {
+        final List<ClusterRecord> records = new ArrayList<>();
+
+        /** The last uploads of abandoned branches. */
+        final Set<Upload> abandoned = new HashSet<>();
+
+        long foreignFiles;
+
+        void add(String name) {
+            ClusterRecord record = ClusterRecord.parse(name);
+            Part last = name.endsWith(Archive.ABANDONED)
+                    ? Part.parse(name.substring(0, name.length() - Archive.ABANDONED.length()))
+                    : null;
+            if (record != null) {
+                records.add(record);
+            } else if (last != null) {
+                abandoned.add(last.upload());
+            } else {
+                foreignFiles++;
+            }
+        }
+    }
+
+    private Catalog(Archive archive, List<Entry> entries, Annotations annotations) {
         this.archive = archive;
         this.entries = entries;
-        this.foreignFiles = foreignFiles;
+        this.annotations = annotations;
     }
 
     static Catalog empty(Archive archive) {
-        return new Catalog(archive, List.of(), 0);
+        return new Catalog(archive, List.of(), new Annotations());
+    }
+
+    /**
+     * Lists what is needed to restore the latest point of each branch, from either of its last two bases. Memory then
+     * does not depend on the retention.
+     *
+     * @throws NoSuchFileException if the directory or the bucket does not exist
+     */
+    public static Catalog listRecent(Archive archive) throws IOException {
+        Catalog bases = list(archive, part -> part.upload().isBase());
+        Map<Lineage, Long> starts = new HashMap<>();
+        for (Branch branch : bases.branches()) {
+            List<Entry> usable = branch.bases(entry -> entry.isComplete() && archive.canRead(entry.upload()));
+            starts.put(
+                    branch.lineage(),
+                    usable.isEmpty()
+                            ? 0
+                            : usable.get(Math.max(0, usable.size() - 2))
+                                    .upload()
+                                    .to());
+        }
+        return starts.isEmpty()
+                ? bases
+                : list(archive, part -> part.upload().isBase() || isRecent(part.upload(), starts));
+    }
+
+    /** An upload of no known branch has been added since the bases were listed. */
+    private static boolean isRecent(Upload delta, Map<Lineage, Long> starts) {
+        return starts.entrySet().stream()
+                        .filter(start -> start.getKey().contains(delta))
+                        .mapToLong(Map.Entry::getValue)
+                        .min()
+                        .orElse(0)
+                < delta.to();
     }
 
     /** Lists all uploads. Takes about 200 bytes of heap for each. */
@@ -80,11 +149,11 @@ public final class Catalog {
     static Catalog list(Archive archive, Predicate<Part> filter) throws IOException {
         Map<Upload, Entry> entries = new HashMap<>();
         Map<Long, Entry> newest = new HashMap<>();
-        long[] foreignFiles = {0};
+        Annotations annotations = new Annotations();
         archive.store().list((name, bytes) -> {
             Part part = Part.parse(name);
             if (part == null) {
-                foreignFiles[0]++;
+                annotations.add(name);
                 return;
             }
             Entry entry = new Entry(part.upload(), part.isLast() ? part.number() + 1 : 0, 1, bytes);
@@ -101,12 +170,12 @@ public final class Catalog {
                 Stream.concat(entries.values().stream(), newest.values().stream())
                         .sorted(order)
                         .toList(),
-                foreignFiles[0]);
+                annotations);
     }
 
     /** Returns the number of files that do not belong to the archive. */
     public long foreignFiles() {
-        return foreignFiles;
+        return annotations.foreignFiles;
     }
 
     List<Entry> entries() {
@@ -123,15 +192,74 @@ public final class Catalog {
                             .count()
                     > 1;
             String name = "%016x".formatted(lineage.history()) + (forked ? "/%016x".formatted(lineage.epoch()) : "");
-            branches.add(new Branch(
-                    name,
-                    lineage,
-                    entries.stream()
-                            .filter(entry -> entry.isFinished() && lineage.contains(entry.upload))
-                            .toList()));
+            List<Entry> own = entries.stream()
+                    .filter(entry -> entry.isFinished() && lineage.contains(entry.upload))
+                    .toList();
+            branches.add(new Branch(name, lineage, own));
         }
         branches.sort(Comparator.comparingLong(branch -> branch.newest().millis()));
         return branches;
+    }
+
+    /** Returns whether a restore or a forced cluster has left a branch behind, and nobody has added to it since. */
+    public boolean isAbandoned(Branch branch) {
+        return annotations.abandoned.contains(branch.newest());
+    }
+
+    /** Returns the abandoned branches. Reads no file unless there is one. */
+    List<Branch> abandonedBranches() throws IOException {
+        return annotations.abandoned.isEmpty()
+                ? List.of()
+                : branches().stream().filter(this::isAbandoned).toList();
+    }
+
+    /**
+     * Returns the branches that were not abandoned, or all if every one was, as by a forced cluster that has yet to upload.
+     *
+     * @param branches the result of {@link #branches}
+     */
+    public List<Branch> withoutAbandoned(List<Branch> branches) {
+        List<Branch> live =
+                branches.stream().filter(branch -> !isAbandoned(branch)).toList();
+        return live.isEmpty() ? branches : live;
+    }
+
+    /** Returns the records of a lineage, in their order. */
+    List<ClusterRecord> records(Lineage lineage) {
+        return annotations.records.stream()
+                .filter(lineage::contains)
+                .sorted(ClusterRecord.ORDER)
+                .toList();
+    }
+
+    /** Returns the Raft term of the newest upload of a branch, or 0 if it was not recorded. */
+    public long term(Branch branch) {
+        return annotations.records.stream()
+                .filter(record -> record.epoch() == branch.newest().epoch())
+                .mapToLong(ClusterRecord::term)
+                .max()
+                .orElse(0);
+    }
+
+    /** Returns the highest Raft term of all branches, as far as it is known. */
+    public long highestTerm() {
+        // Release 0.4.0 has written no records. Its restores have derived the term from the index.
+        return annotations.records.stream().mapToLong(ClusterRecord::term).max().orElse(highestIndex() / 100);
+    }
+
+    public long highestIndex() {
+        return entries.isEmpty() ? 0 : entries.getLast().upload.to();
+    }
+
+    /**
+     * Returns the peer URLs of each voter of the cluster that has last continued a branch's history. The list is empty if
+     * that was a release before 0.5.0.
+     */
+    public List<List<String>> readVoters(Branch branch) throws IOException {
+        Optional<ClusterRecord> newest = annotations.records.stream()
+                .filter(record -> record.history() == branch.lineage().history())
+                .max(Comparator.comparingLong(ClusterRecord::term).thenComparing(ClusterRecord.ORDER));
+        return newest.isEmpty() ? List.of() : archive.readVoters(newest.get());
     }
 
     /** Like {@link #branches}, but fails if there is none. */
@@ -172,15 +300,17 @@ public final class Catalog {
     }
 
     /**
-     * Returns the branch whose name starts with a prefix, or else the only one.
+     * Returns the branch whose name starts with a prefix, or else the only one that was not abandoned.
      *
      * @throws IOException if there is none, or more than one
      */
     public Branch select(@Nullable String prefix) throws IOException {
         List<Branch> all = nonEmptyBranches();
-        List<Branch> matching = all.stream()
-                .filter(branch -> prefix == null || branch.name().startsWith(prefix))
-                .toList();
+        List<Branch> matching = prefix == null
+                ? withoutAbandoned(all)
+                : all.stream()
+                        .filter(branch -> branch.name().startsWith(prefix))
+                        .toList();
         if (matching.size() != 1) {
             String problem = matching.isEmpty()
                     ? " has no history " + prefix + "; it has:"
@@ -195,12 +325,46 @@ public final class Catalog {
         return matching.getFirst();
     }
 
-    /** Returns a clock that is ahead of a counter of all uploads. */
-    public RevisionClock clock(ToLongFunction<Upload> counter) {
-        RevisionClock clock = RevisionClock.INITIAL;
-        for (Entry entry : entries) {
-            clock = clock.including(counter.applyAsLong(entry.upload), entry.upload.millis());
+    /** Returns how to exceed every revision that the clusters of this archive can plausibly have used. */
+    public RevisionBump revisionBump() throws IOException {
+        List<Branch> branches = nonEmptyBranches();
+        return new RevisionBump(
+                entries.stream()
+                        .mapToLong(entry -> entry.upload.revision())
+                        .max()
+                        .orElseThrow(),
+                branches.getLast().newest().millis(),
+                branches.stream()
+                        .mapToLong(branch -> revisionsPerHour(branch, HOUR_MILLIS))
+                        .max()
+                        .orElseThrow(),
+                branches.stream()
+                        .mapToLong(branch -> revisionsPerHour(branch, averagingMillis(branch)))
+                        .max()
+                        .orElseThrow());
+    }
+
+    private static long averagingMillis(Branch branch) {
+        long spanMillis =
+                branch.newest().millis() - branch.entries().getFirst().upload.millis();
+        return Math.clamp(spanMillis, RevisionBump.PEAK_HOURS * HOUR_MILLIS, MAX_AVERAGING_MILLIS);
+    }
+
+    /** Returns the highest average over the periods that end with the branch and have a minimum length. */
+    private static long revisionsPerHour(Branch branch, long minPeriodMillis) {
+        List<Entry> all = branch.entries();
+        long revisions = 0;
+        double highest = 0;
+        for (int i = all.size() - 1; i > 0; i--) {
+            Upload previous = all.get(i - 1).upload;
+            // The size rules out the revisions that an earlier restore has skipped.
+            revisions += Math.clamp(
+                    all.get(i).upload.revision() - previous.revision(), 0, all.get(i).bytes / MIN_REVISION_BYTES);
+            long periodMillis = Math.max(
+                    minPeriodMillis,
+                    branch.newest().millis() - all.get(i).upload.millis());
+            highest = Math.max(highest, (double) revisions * HOUR_MILLIS / periodMillis);
         }
-        return clock;
+        return (long) highest;
     }
 }

@@ -33,6 +33,13 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
     private long revision = 1;
     private long millis;
 
+    /** The latest credible time so far, and whether the last record is much earlier. */
+    private long latestMillis;
+
+    private boolean isClockBehind;
+
+    private @Nullable Upload hashed;
+
     /** @param check is shared by the files of an upload */
     private record OpenFile(Content content, Archive.Body body, DigestCheck check) {
         Upload.Part part() {
@@ -57,6 +64,7 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
             BackupRecord record = file == null ? null : file.body.records().next();
             if (record == null) {
                 if (!nextFile()) {
+                    requireCredibleTime(0);
                     return null;
                 }
                 continue;
@@ -82,6 +90,7 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
                                     + revision + " to " + record.revision());
                 }
                 checkRemainingRecords(file);
+                requireCredibleTime(record.stamp().millis());
                 return null;
             }
             advance(record, file.part());
@@ -97,6 +106,30 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
         }
         revision = Math.max(revision, record.revision());
         millis = record.stamp().millis();
+        observeTime(millis);
+    }
+
+    private void observeTime(long changeMillis) {
+        isClockBehind = UploadPolicy.isBehind(changeMillis, latestMillis);
+        if (!target.isInFuture(changeMillis)) {
+            latestMillis = Math.max(latestMillis, changeMillis);
+        }
+    }
+
+    /**
+     * Fails unless the changes on both sides of a time have credible times themselves. A file's name shows only the time
+     * of its last change.
+     *
+     * @param nextMillis the time of the first change that is left out, or 0
+     */
+    private void requireCredibleTime(long nextMillis) throws IOException {
+        if (target.isTime() && isClockBehind) {
+            throw target.ambiguous("revision " + revision + " has an earlier time than a change before it, of "
+                    + Upload.formatTime(latestMillis));
+        } else if (target.isTime() && target.isInFuture(nextMillis)) {
+            throw target.ambiguous(
+                    "the change after revision " + revision + " has the time " + Upload.formatTime(nextMillis));
+        }
     }
 
     /** Only the end of a delta proves the records before the target. */
@@ -118,9 +151,16 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
                 throw new DamagedFileException(file.part(), "does not end at the revision in its name");
             }
             revision = upload.revision();
-            hash = file.body.digests().hash() == null
-                    ? hash
-                    : file.body.digests().hash();
+            if (upload.isBase()) {
+                observeTime(millis);
+            }
+            if (target.isAfter(upload)) {
+                isClockBehind = UploadPolicy.isBehind(upload.millis(), latestMillis);
+            }
+            if (file.body.digests().hash() != null) {
+                hash = file.body.digests().hash();
+                hashed = upload;
+            }
             finished = file.content;
             file = null;
         }
@@ -158,15 +198,20 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
         return millis;
     }
 
-    /** Returns the compacted revision at the end of the last upload that was read completely. */
+    /** Returns the compacted revision at the end of the last upload that was read completely, or -1. */
     long compactedRevision() {
-        return Objects.requireNonNull(finished).header().compactedRevision();
+        return finished == null ? -1 : finished.header().compactedRevision();
     }
 
     /** Returns the newest hash of the server that the records so far can reproduce. */
     @Nullable
     KvHash hash() {
         return hash;
+    }
+
+    /** Returns the upload that has that hash. */
+    Upload hashedUpload() {
+        return Objects.requireNonNull(hashed);
     }
 
     @Override

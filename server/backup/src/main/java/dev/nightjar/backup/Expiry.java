@@ -58,11 +58,16 @@ final class Expiry {
         abandoned.add(base);
     }
 
-    /** Returns the test for files that are not needed to restore any point from a time on. After a failure, all are. */
-    Predicate<Part> select(Catalog catalog, Lineage own, long fromMillis) {
+    /**
+     * Returns the test for files that are not needed to restore any point within the retention. After a failure, all are.
+     *
+     * @param fromIndex where the retention starts according to the {@link ArchiveClock}
+     * @param fromMillis where it starts according to the wall clock, which must agree for a base of another branch
+     */
+    Predicate<Part> select(Catalog catalog, Lineage own, long fromIndex, long fromMillis) {
         replacements = null;
         try {
-            return findExpired(catalog, own, fromMillis);
+            return findExpired(catalog, own, fromIndex, fromMillis);
         } catch (IOException e) {
             onFailure(e);
             return _ -> false;
@@ -121,7 +126,8 @@ final class Expiry {
         return failures.get();
     }
 
-    private Predicate<Part> findExpired(Catalog catalog, Lineage own, long fromMillis) throws IOException {
+    private Predicate<Part> findExpired(Catalog catalog, Lineage own, long fromIndex, long fromMillis)
+            throws IOException {
         List<Lineage> lineages =
                 new ArrayList<>(catalog.lineages(upload -> upload.history() == own.history() && !own.contains(upload)));
         lineages.add(own);
@@ -138,8 +144,9 @@ final class Expiry {
             } else if (base.to() < newestBase || (abandoned.contains(base) && !entry.isFinished())) {
                 unusable.add(base);
             }
+            boolean isOld = base.to() <= fromIndex && (own.contains(base) || base.millis() <= fromMillis);
             for (Lineage lineage : lineages) {
-                if (base.millis() <= fromMillis && lineage.contains(base) && isUsable(entry)) {
+                if (isOld && lineage.contains(base) && isUsable(entry)) {
                     oldestNeeded.putIfAbsent(lineage.epoch(), entry);
                 }
             }
@@ -148,7 +155,9 @@ final class Expiry {
         replacements = Set.copyOf(oldestNeeded.values());
         return part -> {
             Upload upload = part.upload();
+            boolean decidesFork = upload.isResume() && lineages.size() > 1; // see Branch.supersedes
             return own.contains(upload)
+                    && !decidesFork
                     && (unusable.contains(upload)
                             || lineages.stream()
                                     .allMatch(lineage -> !lineage.contains(upload)

@@ -47,8 +47,32 @@ final class ForkDetector {
     /** A file of the other branch; null if there is none. */
     private final AtomicReference<@Nullable Part> fork = new AtomicReference<>();
 
-    /** The epochs in which the last listing has found this member's history, including those that it has forgotten. */
-    private volatile Set<Long> ownEpochs = Set.of();
+    /** Null until the first listing, without which an abandoned branch would look like a fork. */
+    private volatile @Nullable Known known;
+
+    /**
+     * What the last listing has found.
+     *
+     * @param epochs those of this member's history, including those that it has forgotten, and the past ones of abandoned
+     *     branches
+     * @param abandoned the last uploads of abandoned branches, by their lineage
+     */
+    private record Known(Set<Long> epochs, Map<Lineage, Upload> abandoned) {
+        /** Returns where the files of an epoch begin to matter. */
+        long abandonedIndex(long epoch) {
+            return abandoned.values().stream()
+                    .filter(last -> last.epoch() == epoch)
+                    .mapToLong(Upload::to)
+                    .max()
+                    .orElse(0);
+        }
+
+        boolean isAbandoned(Upload upload) {
+            return abandoned.entrySet().stream()
+                    .anyMatch(branch -> branch.getKey().contains(upload)
+                            && upload.to() <= branch.getValue().to());
+        }
+    }
 
     /**
      * @param exclusive whether the member restores itself at start; it then tolerates no other history
@@ -82,12 +106,18 @@ final class ForkDetector {
                 .filter(Entry::isFinished)
                 .forEach(entry -> newest.put(entry.upload().epoch(), entry.lastPart()));
         Lineage own = new Lineage(history, epochs.get());
-        ownEpochs = newest.values().stream()
-                .map(Part::upload)
-                .filter(own::contains)
-                .map(Upload::epoch)
-                .collect(Collectors.toSet());
         try {
+            Map<Lineage, Upload> abandoned =
+                    catalog.abandonedBranches().stream().collect(Collectors.toMap(Branch::lineage, Branch::newest));
+            Known branches = new Known(Set.of(), abandoned);
+            known = new Known(
+                    newest.values().stream()
+                            .map(Part::upload)
+                            .filter(upload -> own.contains(upload)
+                                    || (branches.isAbandoned(upload) && !abandoned.containsValue(upload)))
+                            .map(Upload::epoch)
+                            .collect(Collectors.toSet()),
+                    abandoned);
             if (!report(List.copyOf(newest.values()), history) && fork.getAndSet(null) != null) {
                 LOG.info("the backup is no longer forked");
             }
@@ -102,18 +132,19 @@ final class ForkDetector {
      * @param thorough also looks for other histories, and for late uploads of the server that this one has replaced
      */
     void probe(long history, boolean thorough) {
-        if (fork.get() != null) {
+        Known listed = known;
+        if (fork.get() != null || listed == null) {
             return;
         }
         List<Part> found = new ArrayList<>();
         List<Timeline.Start> own = epochs.get();
-        Set<Long> known = new HashSet<>(ownEpochs);
-        own.forEach(epoch -> known.add(epoch.id()));
+        Set<Long> knownEpochs = new HashSet<>(listed.epochs);
+        own.forEach(epoch -> knownEpochs.add(epoch.id()));
         try {
-            for (long listed : thorough ? directories("") : List.of(history)) {
-                for (long epoch : directories("%016x/".formatted(listed))) {
-                    if (listed != history || !known.contains(epoch)) {
-                        findNewest(listed, epoch, 0, found);
+            for (long directory : thorough ? directories("") : List.of(history)) {
+                for (long epoch : directories("%016x/".formatted(directory))) {
+                    if (directory != history || !knownEpochs.contains(epoch)) {
+                        findNewest(directory, epoch, listed.abandonedIndex(epoch), found);
                     }
                 }
             }
@@ -152,13 +183,14 @@ final class ForkDetector {
         Lineage own = new Lineage(history, epochs.get());
         for (Part file : files) {
             if (!own.contains(file.upload())
+                    && !Objects.requireNonNull(known).isAbandoned(file.upload())
                     && (file.upload().history() == history ? !continues(file, own, index) : exclusive)) {
                 if (fork.getAndSet(file) == null) {
                     LOG.atError()
                             .addKeyValue("backup-url", archive.url().toString())
                             .addKeyValue("error", error())
                             .log(
-                                    "the backup has forked; if both sides have changes, a restore needs --history and --backup-restore fails");
+                                    "the backup has forked; if both sides have changes, a restore must be told which one to take");
                 }
                 return true;
             }

@@ -33,6 +33,10 @@ record Lineage(long history, List<Timeline.Start> epochs) {
         return upload.history() == history && mayInclude(upload.epoch(), upload.to());
     }
 
+    boolean contains(ClusterRecord record) {
+        return record.history() == history && mayInclude(record.epoch(), record.index());
+    }
+
     /** Like {@link #includes}, but also true for an index from before the oldest known epoch. */
     boolean mayInclude(long epoch, long index) {
         return index < epochs.getFirst().index() || includes(epoch, index);

@@ -59,6 +59,11 @@ final class Progress {
         }
     }
 
+    /** Returns the earliest time that was marked since the position has advanced. */
+    synchronized long pendingMillis() {
+        return pendingMillis == 0 ? Long.MAX_VALUE : pendingMillis;
+    }
+
     /** Continues at a later position, because the store no longer has the changes before it. */
     synchronized void skip(Position next, long nowMillis) {
         markBroken(pendingMillis == 0 ? nowMillis : pendingMillis);

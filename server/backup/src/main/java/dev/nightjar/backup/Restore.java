@@ -30,6 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
+import java.util.Queue;
 import java.util.TreeMap;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
@@ -124,13 +125,13 @@ public final class Restore {
      */
     public <T, E extends Exception> Result<T> run(long raisedRevision, Destination<T, E> destination)
             throws IOException, E {
-        return read(reader ->
+        return read((_, reader) ->
                 destination.write(new RecordRestore(raised(reader, raisedRevision), reader::compactedRevision)));
     }
 
     @FunctionalInterface
     private interface Attempt<T, E extends Exception> {
-        T run(ChainReader reader) throws IOException, E;
+        T run(Chain chain, ChainReader reader) throws IOException, E;
     }
 
     /** Avoids a damaged file if an older base or an overlapping delta can replace it. */
@@ -141,7 +142,7 @@ public final class Restore {
             listener.onStart(chain);
             try (ChainReader reader =
                     new ChainReader(archive, chain, target, branch.indexBefore(target), listener::onRead)) {
-                return new Result<>(attempt.run(reader), reader.revision(), reader.millis());
+                return new Result<>(attempt.run(chain, reader), reader.revision(), reader.millis());
             } catch (DamagedFileException e) {
                 damaged.put(e.upload, String.valueOf(e.getMessage()));
             }
@@ -166,28 +167,32 @@ public final class Restore {
      * restore neither finds two histories nor uses a revision again.
      *
      * @param index the Raft index of the restored state, which must exceed all in the archive
+     * @param raisedRevision 0 keeps the revision and the history
      */
     public <T, E extends Exception> Result<T> resume(
             long index, long raisedRevision, long nowMillis, Destination<T, E> destination) throws IOException, E {
         List<Timeline.Start> epochs = new ArrayList<>(branch.lineage().epochs());
         long epochIndex = Math.max(branch.newest().to(), epochs.getLast().index()) + 1;
         long millis = Math.max(nowMillis, branch.newest().millis());
-        SecureRandom random = new SecureRandom();
-        epochs.add(new Timeline.Start(random.nextLong() | 1, epochIndex));
+        long epoch = new SecureRandom().nextLong() | 1;
+        epochs.add(new Timeline.Start(epoch, epochIndex));
         Upload upload = new Upload(
                 branch.lineage().history(),
-                epochs.getLast().id(),
+                epoch,
                 false,
                 branch.newest().to(),
                 index,
-                raisedRevision,
+                Math.max(raisedRevision, branch.newest().revision()),
                 millis,
                 archive.keyId(),
-                random.nextInt());
-        Archive.Header header = new Archive.Header(raisedRevision, List.copyOf(epochs));
+                (int) epoch);
+        List<Timeline.Start> uploadedEpochs = List.copyOf(epochs);
         epochs.add(new Timeline.Start(Timeline.UNKNOWN, index + 1));
-        BackupRecord raise = BackupRecord.raise(raisedRevision, new Stamp(millis, Author.UNKNOWN));
-        return read(reader -> destination.write(new RestoreSource() {
+        Queue<BackupRecord> raise = new ArrayDeque<>();
+        if (raisedRevision > 0) {
+            raise.add(BackupRecord.raise(raisedRevision, new Stamp(millis, Author.UNKNOWN)));
+        }
+        return read((_, reader) -> destination.write(new RestoreSource() {
             private final RestoreSource source =
                     new RecordRestore(raised(reader, raisedRevision), reader::compactedRevision);
 
@@ -199,9 +204,11 @@ public final class Restore {
             @Override
             public void writeMetadata(RestoredState state) throws IOException {
                 source.writeMetadata(state);
-                var digests = new Archive.Digests(reader.digest(), raise.addTo(reader.digest()), null);
-                state.continueHistory(epochs, digests.to());
-                var body = new Archive.Body(digests, new ArrayDeque<>(List.of(raise))::poll);
+                int digest = raise.isEmpty() ? reader.digest() : raise.element().addTo(reader.digest());
+                state.continueHistory(epochs, digest);
+                var header = new Archive.Header(
+                        raise.isEmpty() ? reader.compactedRevision() : raisedRevision, uploadedEpochs);
+                var body = new Archive.Body(new Archive.Digests(reader.digest(), digest, null), raise::poll);
                 archive.write(upload, header, body, Integer.MAX_VALUE, archive.store()::put);
                 resumedAt = upload;
             }
@@ -220,7 +227,7 @@ public final class Restore {
      * @throws IOException if the hashes differ or a file is damaged
      */
     public Result<Verified> verify(Path scratchDirectory) throws IOException {
-        Result<Verified> result = read(reader -> compareHash(reader, scratchDirectory));
+        Result<Verified> result = read((chain, reader) -> compareHash(chain, reader, scratchDirectory));
         checkFiles();
         branch.entries().reversed().stream()
                 .map(Entry::upload)
@@ -278,20 +285,49 @@ public final class Restore {
         }
     }
 
-    private static Verified compareHash(ChainReader reader, Path scratchDirectory) throws IOException {
-        // The hash depends on the compacted revision.
+    /**
+     * The hash depends on the compacted revision. If the server has compacted again since its last hash, the chain is
+     * restored a second time up to that hash. One store with all the history since then would not fit the server's memory.
+     */
+    private Verified compareHash(Chain chain, ChainReader reader, Path scratchDirectory) throws IOException {
+        Verified verified;
+        try (ScratchStore scratch = restoreForHash(reader, scratchDirectory)) {
+            KvHash hash = reader.hash();
+            verified = new Verified(scratch.store().keyCount(), hash, reader.digest());
+            if (hash == null) {
+                return verified;
+            } else if (hash.compactedRevision() >= reader.compactedRevision()) {
+                requireHash(scratch, hash);
+                return verified;
+            }
+        }
+        long end = reader.hashedUpload().to();
+        Chain start = new Chain(
+                chain.base(),
+                chain.deltas().stream()
+                        .filter(delta -> delta.upload().to() <= end)
+                        .toList());
+        listener.onStart(start);
+        try (ChainReader again = new ChainReader(archive, start, RestoreTarget.LATEST, end, listener::onRead);
+                ScratchStore scratch = restoreForHash(again, scratchDirectory)) {
+            requireHash(scratch, Objects.requireNonNull(again.hash()));
+        }
+        return verified;
+    }
+
+    private static ScratchStore restoreForHash(ChainReader reader, Path directory) throws IOException {
         LongSupplier compacted = () -> {
             KvHash hash = reader.hash();
-            return hash == null ? reader.compactedRevision() : hash.compactedRevision();
+            return Math.max(reader.compactedRevision(), hash == null ? -1 : hash.compactedRevision());
         };
-        try (ScratchStore scratch = ScratchStore.restore(scratchDirectory, new RecordRestore(reader, compacted), 0)) {
-            KvHash expected = reader.hash();
-            KvHash found = expected == null ? null : scratch.store().computeHash(expected.revision(), () -> false);
-            if (!Objects.equals(expected, found)) {
-                throw new IOException(
-                        "the restored store differs from the server's: it has " + found + " instead of " + expected);
-            }
-            return new Verified(scratch.store().keyCount(), expected, reader.digest());
+        return ScratchStore.restore(directory, new RecordRestore(reader, compacted), 0);
+    }
+
+    private static void requireHash(ScratchStore scratch, KvHash expected) throws IOException {
+        KvHash found = scratch.store().computeHash(expected.revision(), () -> false);
+        if (!expected.equals(found)) {
+            throw new IOException(
+                    "the restored store differs from the server's: it has " + found + " instead of " + expected);
         }
     }
 

@@ -5,6 +5,7 @@
 package dev.nightjar.backup;
 
 import dev.nightjar.state.snapshot.BackupRecord;
+import java.io.IOException;
 import java.time.Instant;
 
 /**
@@ -12,16 +13,32 @@ import java.time.Instant;
  *
  * @param revision selects the state right after the command that created it; 0 for a time
  * @param millis selects the state before the first change with this time or a later one
+ * @param nowMillis the time of the restore
  */
-public record RestoreTarget(long revision, long millis) {
-    public static final RestoreTarget LATEST = new RestoreTarget(0, Long.MAX_VALUE);
+public record RestoreTarget(long revision, long millis, long nowMillis) {
+
+    public static final RestoreTarget LATEST = ofRevision(0);
 
     public static RestoreTarget ofRevision(long revision) {
-        return new RestoreTarget(revision, Long.MAX_VALUE);
+        return new RestoreTarget(revision, Long.MAX_VALUE, Long.MAX_VALUE);
     }
 
-    public static RestoreTarget ofTime(Instant time) {
-        return new RestoreTarget(0, time.toEpochMilli());
+    public static RestoreTarget ofTime(Instant time, Instant now) {
+        return new RestoreTarget(0, time.toEpochMilli(), now.toEpochMilli());
+    }
+
+    boolean isTime() {
+        return millis != Long.MAX_VALUE;
+    }
+
+    /** Returns whether a time must stem from a clock that was ahead, because it is after both this point and the present. */
+    boolean isInFuture(long changeMillis) {
+        return UploadPolicy.isBehind(Math.max(millis, nowMillis), changeMillis);
+    }
+
+    IOException ambiguous(String evidence) {
+        return new IOException("the time " + this + " is ambiguous, because a clock was wrong: " + evidence
+                + ". Find the change with 'nightjar backup log', and pass a revision to --at");
     }
 
     /** Returns whether an upload holds only changes from before this point. */

@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * @param revision the revision at {@code to}
  * @param millis the time of the last change, or of the upload if it is a base or empty
  * @param keyId identifies the encryption key; 0 for none
- * @param nonce random, so that no upload overwrites another
+ * @param nonce random, so that no upload overwrites another; in a {@linkplain #isResume resume}, part of the epoch
  */
 public record Upload(
         long history,
@@ -83,6 +83,11 @@ public record Upload(
                     upload.isBase ? "base" : "delta",
                     isLast ? "" : ".part");
         }
+    }
+
+    /** Returns whether a member has added this delta when it restored itself at start. It changes no data. */
+    boolean isResume() {
+        return !isBase && nonce == (int) epoch;
     }
 
     /** Returns the revision and the time at its end, for messages. */

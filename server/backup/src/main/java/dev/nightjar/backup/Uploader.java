@@ -49,6 +49,9 @@ import org.slf4j.LoggerFactory;
  * <p>One thread uploads deltas from the store's {@link Backlog}. Another lists the archive after some of them, uploads
  * a base if the newest chain is broken, old or long, and deletes expired files. Neither makes a request while nothing
  * changes, unless the member restores itself at start: it must then notice a second server on its archive.
+ *
+ * <p>{@link UploadPolicy}, {@link Expiry} and {@link ArchiveClock} make the decisions. This class reads the clocks and
+ * makes the requests.
  */
 public final class Uploader implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Uploader.class);
@@ -69,18 +72,13 @@ public final class Uploader implements AutoCloseable {
     /** A store of this size is hashed in milliseconds, so that each delta can carry its hash. */
     private static final long MAX_HASHED_BYTES = 8 << 20;
 
-    /** A delta costs a restore one request, so a small base is replaced after fewer deltas than a large one. */
-    private static final int MIN_CHAIN_DELTAS = 2000;
-
-    private static final long BASE_BYTES_PER_DELTA = 8 << 10;
-
     /** Servers overlap when one replaces the other, so the interval of probes starts short and grows to this. */
     private static final long MAX_PROBE_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     private final BackupConfig config;
     private final Archive archive;
     private final Source source;
-    private final Limits limits;
+    private final UploadPolicy policy;
     private final StoreReader store;
     private final Progress progress;
     private final Expiry expiry;
@@ -108,6 +106,9 @@ public final class Uploader implements AutoCloseable {
 
     private volatile long activatedNanos;
 
+    /** Null until the archive has been listed. */
+    private final AtomicReference<@Nullable ArchiveClock> clock = new AtomicReference<>();
+
     /**
      * A delta must reach this index even if it is empty: the end of the newest base, or a restore could not tell an idle
      * period from a gap; or the start of a fork, or a restore would see only the other side.
@@ -120,8 +121,8 @@ public final class Uploader implements AutoCloseable {
     private volatile long listedNanos;
 
     // Confined to the delta thread.
-    private long nextDeltaNanos = System.nanoTime();
-    private long nextProbeNanos = System.nanoTime();
+    private long nextDeltaNanos;
+    private long nextProbeNanos;
 
     /** A base of release 0.3.0, which has no digest to prove its chain. Confined to the base thread. */
     private @Nullable Upload unprovenBase;
@@ -130,28 +131,21 @@ public final class Uploader implements AutoCloseable {
      * The member whose state is backed up.
      *
      * @param clock the time that a new revision would get, in milliseconds since the Unix epoch
+     * @param nanoTime a monotonic clock
      * @param partBytes the size of a file; the uploader holds up to six in memory
      */
-    public record Source(StoreReader store, Registries registries, LongSupplier clock, int partBytes) {}
-
-    /**
-     * The limits of a chain bound the time of a restore.
-     *
-     * @param handover how long a member fails before it lets another one try
-     * @param chainBytes a chain ends when its deltas exceed both this size and its base
-     * @param chainDeltas it also ends with this number of deltas, or with fewer if its base is small
-     */
-    record Limits(Duration handover, long chainBytes, int chainDeltas) {
-        static final Limits DEFAULT = new Limits(Duration.ofSeconds(15), 128 << 20, 20_000);
-    }
+    public record Source(
+            StoreReader store, Registries registries, LongSupplier clock, LongSupplier nanoTime, int partBytes) {}
 
     /** Starts to retain the backlog, and takes ownership of the archive. */
     public Uploader(BackupConfig config, Archive archive, Source source) {
-        this(config, archive, source, Limits.DEFAULT);
+        this(config, archive, source, UploadPolicy.Limits.DEFAULT);
+        startThreads();
     }
 
-    Uploader(BackupConfig config, Archive archive, Source source, Limits limits) {
-        this.limits = limits;
+    /** Until {@link #startThreads}, the caller may run {@link #uploadChanges} and {@link #maintain} itself. */
+    Uploader(BackupConfig config, Archive archive, Source source, UploadPolicy.Limits limits) {
+        policy = new UploadPolicy(config, limits, archive.keyId());
         this.config = config;
         this.archive = archive;
         this.source = source;
@@ -168,12 +162,21 @@ public final class Uploader implements AutoCloseable {
         deltas = new Worker("nightjar-backup-deltas", retryDelay, this::uploadChanges);
         bases = new Worker("nightjar-backup-bases", retryDelay, this::maintain);
         retainBacklog();
+        nextDeltaNanos = nanoTime();
+        nextProbeNanos = nextDeltaNanos;
+    }
+
+    void startThreads() {
         deltas.start();
         bases.start();
     }
 
     private long now() {
         return source.clock.getAsLong();
+    }
+
+    private long nanoTime() {
+        return source.nanoTime.getAsLong();
     }
 
     /** Returns a time that no revision exceeds, even if the clock has been set back. */
@@ -196,12 +199,12 @@ public final class Uploader implements AutoCloseable {
     public void activate() {
         if (!active) {
             LOG.atInfo().addKeyValue("backup-url", config.url().toString()).log("this member uploads the backup");
-            activatedNanos = System.nanoTime();
+            activatedNanos = nanoTime();
             active = true;
             bases.wake();
             deltas.wake();
-        } else if (failingNanos() > limits.handover.toNanos()) {
-            activatedNanos = System.nanoTime();
+        } else if (failingNanos() > policy.limits().handover().toNanos()) {
+            activatedNanos = nanoTime();
             handovers.incrementAndGet();
         } else if (error().isEmpty() && progress.isBackedUp(0)) {
             handovers.set(0);
@@ -210,7 +213,7 @@ public final class Uploader implements AutoCloseable {
 
     /** Returns how long attempts have been failing since the last activation or handover. */
     private long failingNanos() {
-        return Math.min(Math.max(deltas.failingNanos(), bases.failingNanos()), System.nanoTime() - activatedNanos);
+        return Math.min(Math.max(deltas.failingNanos(), bases.failingNanos()), nanoTime() - activatedNanos);
     }
 
     /** Leaves the backup to another member. A base in progress is finished, and so is a flush. */
@@ -294,20 +297,24 @@ public final class Uploader implements AutoCloseable {
 
     // ---- Deltas
 
-    private long uploadChanges() throws IOException {
+    /** Returns when to run again, in nanoseconds from now. */
+    long uploadChanges() throws IOException {
         long headIndex = store.appliedIndex();
-        long startNanos = System.nanoTime();
+        long startNanos = nanoTime();
         boolean due =
                 flushing || startNanos - nextDeltaNanos >= 0 || store.backlog().deletedBytes() > 0;
         do {
             retainBacklog();
         } while (active && step(headIndex, due, startNanos));
         Position position = progress.position();
+        if (active && position != null) {
+            recordCluster(position.history(), null);
+        }
         if (config.restoresAtStart() && active && !flushing && position != null && startNanos - nextProbeNanos >= 0) {
             forks.probe(position.history(), true);
-            nextProbeNanos = System.nanoTime() + Math.min((startNanos - activatedNanos) / 4, MAX_PROBE_INTERVAL_NANOS);
+            nextProbeNanos = nanoTime() + Math.min((startNanos - activatedNanos) / 4, MAX_PROBE_INTERVAL_NANOS);
         }
-        long untilDue = nextDeltaNanos - System.nanoTime();
+        long untilDue = nextDeltaNanos - nanoTime();
         return Math.min(
                 CHECK_NANOS, untilDue > 0 || !due ? untilDue : config.interval().toNanos());
     }
@@ -400,7 +407,7 @@ public final class Uploader implements AutoCloseable {
     }
 
     private void uploadDelta(Position from, ChangeRecords changes) throws IOException {
-        if (System.nanoTime() - listedNanos > MAX_LISTING_INTERVAL_NANOS) {
+        if (nanoTime() - listedNanos > MAX_LISTING_INTERVAL_NANOS) {
             bases.wake(); // also if this upload fails, because expired files may have filled the archive
         }
         ChangeRecords.Range range = changes.range();
@@ -413,7 +420,9 @@ public final class Uploader implements AutoCloseable {
                 from.index(),
                 end.appliedIndex(),
                 end.revision(),
-                range.isEmpty() ? uploadMillis() : range.lastMillis(),
+                range.isEmpty()
+                        ? uploadMillis()
+                        : UploadPolicy.timeOfDelta(range, Math.min(progress.pendingMillis(), now())),
                 archive.keyId(),
                 random.nextInt());
         KvHash hash = store.sizeBytes() <= MAX_HASHED_BYTES ? hash(end.revision(), deltas::isStopped) : null;
@@ -429,11 +438,47 @@ public final class Uploader implements AutoCloseable {
                 });
         probing = true; // first, so that a shutdown waits for it
         progress.advance(positionAt(from.history(), end));
-        forks.probe(from.history(), false);
-        if (!range.isEmpty() && (deltasUntilListing.decrementAndGet() <= 0 || bytesUntilListing.get() <= 0)) {
-            bases.wake();
+        try {
+            forks.probe(from.history(), false);
+            if (!range.isEmpty() && (deltasUntilListing.decrementAndGet() <= 0 || bytesUntilListing.get() <= 0)) {
+                bases.wake();
+            }
+            recordCluster(from.history(), upload);
+        } finally {
+            probing = false;
         }
-        probing = false;
+    }
+
+    /** @param uploaded the upload that has just been finished, if there is one */
+    private void recordCluster(long history, @Nullable Upload uploaded) throws IOException {
+        ArchiveClock before = clock.get();
+        if (before == null) {
+            return;
+        }
+        FrameInfo head = store.published();
+        byte[] voters = ClusterRecord.encode(source.registries.members().all());
+        ClusterRecord last = before.last();
+        ClusterRecord record = new ClusterRecord(
+                history,
+                lineage(history).upTo(head.appliedIndex()).epoch(),
+                head.appliedIndex(),
+                head.appliedTerm(),
+                random.nextInt() | 1,
+                last == null ? 0 : last.id(),
+                before.elapsedMillis(nanoTime()),
+                ClusterRecord.checksum(voters));
+        long activeMillis = TimeUnit.NANOSECONDS.toMillis(nanoTime() - activatedNanos);
+        if (policy.isRecordDue(last, record, uploaded, activeMillis)) {
+            put(record.name(), voters);
+            var _ = advanceClock(List.of(record), nanoTime());
+        }
+    }
+
+    private ArchiveClock advanceClock(List<ClusterRecord> records, long nowNanos) {
+        return Objects.requireNonNull(clock.updateAndGet(before -> {
+            ArchiveClock known = before == null ? new ArchiveClock(null, nowNanos) : before;
+            return records.isEmpty() ? known : known.after(records.getLast(), nowNanos);
+        }));
     }
 
     private void put(String name, byte[] content) throws IOException {
@@ -462,7 +507,7 @@ public final class Uploader implements AutoCloseable {
 
     // ---- Bases and retention
 
-    private long maintain() throws IOException {
+    long maintain() throws IOException {
         Upload start = restored;
         if (start != null && active && progress.position() == null) {
             progress.advance(positionAfter(new Part(start, 0, true)));
@@ -483,17 +528,20 @@ public final class Uploader implements AutoCloseable {
      * @return whether another round is needed, as after a base
      */
     private boolean inspect() throws IOException {
-        listedNanos = System.nanoTime();
+        listedNanos = nanoTime();
         Position before = progress.position();
         boolean atGap = before != null && before.equals(gap);
         Catalog catalog = list(part -> part.upload().isBase());
-        Lineage lineage = lineage(before == null ? findHistory(catalog) : before.history());
+        Lineage lineage = lineage(before == null ? UploadPolicy.findHistory(catalog, lineage(0)) : before.history());
         forks.onListed(catalog, lineage.history());
-        Predicate<Part> isExpired =
-                expiry.select(catalog, lineage, now() - config.retention().toMillis());
+        List<ClusterRecord> records = catalog.records(lineage);
+        long expiredIndex = advanceClock(records, nanoTime()).indexOfAge(records, config.retention(), nanoTime());
+        Predicate<Part> isExpired = expiry.select(
+                catalog, lineage, expiredIndex, now() - config.retention().toMillis());
         List<String> expired = new ArrayList<>();
         AtomicReference<@Nullable Part> lastDelta = new AtomicReference<>();
-        Chain chain = listChain(findBase(catalog, lineage), lineage, part -> {
+        Entry newestBase = policy.findBase(catalog, lineage, expiry::isUsable, store.appliedIndex());
+        Chain chain = listChain(newestBase, lineage, part -> {
             if (expired.size() < Expiry.MAX_DELETIONS && isExpired.test(part)) {
                 expired.add(part.name());
             }
@@ -506,6 +554,10 @@ public final class Uploader implements AutoCloseable {
                 lastDelta.set(part);
             }
         });
+        records.stream()
+                .filter(record -> record.index() < expiredIndex)
+                .limit(Expiry.MAX_DELETIONS - expired.size())
+                .forEach(record -> expired.add(record.name()));
         Upload end = chain == null ? null : chain.end();
         if (chain != null && (before == null || restored != null) && isUnproven(chain.base())) {
             unprovenBase = chain.base().upload();
@@ -523,7 +575,7 @@ public final class Uploader implements AutoCloseable {
         boolean unbroken = progress.onListed(end, before == null ? 0 : before.index(), now());
         boolean needsBase = chain == null
                 || !unbroken
-                || isFull(chain)
+                || policy.isFull(chain, store.appliedIndex(), uploadMillis())
                 || chain.base().upload().equals(unprovenBase);
         if (needsBase && Objects.requireNonNull(progress.position()).index() > store.appliedIndex()) {
             // Its base could not close the gap.
@@ -539,6 +591,11 @@ public final class Uploader implements AutoCloseable {
                         "the archive has encrypted files, but this member has no --backup-key-file and uploads plaintext");
             }
             uploadBase(lineage.history());
+        } else {
+            // Also for a delta from before the first listing, or an upload of a member that was killed right after it.
+            boolean unrecorded = records.isEmpty()
+                    || records.getLast().index() < Objects.requireNonNull(end).to();
+            recordCluster(lineage.history(), unrecorded ? end : null);
         }
         return needsBase || again;
     }
@@ -580,42 +637,12 @@ public final class Uploader implements AutoCloseable {
         }
     }
 
-    /** Returns the base that this member's deltas continue, or null if it must upload one. */
-    private @Nullable Entry findBase(Catalog catalog, Lineage lineage) {
-        Entry newest = null;
-        for (Entry entry : catalog.entries()) {
-            Upload upload = entry.upload();
-            // Not Lineage.contains: epochs are also forgotten after a CORRUPT alarm, when a base may have diverged.
-            boolean own = upload.history() == lineage.history() && lineage.includes(upload.epoch(), upload.to());
-            if (!own || !upload.isBase() || !expiry.isUsable(entry)) {
-                continue;
-            }
-            if (upload.keyId() == archive.keyId()) {
-                newest = entry;
-            } else if (newest != null && newest.upload().to() < upload.to() && upload.to() <= store.appliedIndex()) {
-                newest = null; // it will expire in favor of this base, which needs another key
-            }
-        }
-        return newest;
-    }
-
     private Catalog list(Predicate<Part> filter) throws IOException {
         try {
             return Catalog.list(archive, filter);
         } catch (NoSuchFileException _) {
             return Catalog.empty(archive); // the first upload creates a directory, or reports a missing bucket
         }
-    }
-
-    /** Returns the history that has an upload from this cluster, or else the name that all members give a new one. */
-    private long findHistory(Catalog catalog) throws IOException {
-        Lineage own = lineage(0);
-        return catalog.entries().reversed().stream()
-                .map(Entry::upload)
-                .filter(upload -> own.includes(upload.epoch(), 0))
-                .mapToLong(Upload::history)
-                .findFirst()
-                .orElse(own.epochs().getFirst().id());
     }
 
     /** Returns the chain of a base, and passes every file to the visitor. */
@@ -641,27 +668,12 @@ public final class Uploader implements AutoCloseable {
                         base,
                         Long.MAX_VALUE,
                         entry -> entry.isComplete() && entry.upload().keyId() == archive.keyId());
-        bytesUntilListing.set(base.bytes() + Math.max(limits.chainBytes, base.bytes()) - chain.bytes());
+        bytesUntilListing.set(policy.remainingBytes(chain));
         return chain;
     }
 
-    /** Returns whether this member should replace a chain. One that is behind its end leaves that to the others. */
-    private boolean isFull(Chain chain) {
-        if (chain.deltas().isEmpty() || chain.end().to() > store.appliedIndex()) {
-            return false;
-        }
-        long ageMillis = Math.abs(uploadMillis() - chain.base().upload().millis());
-        return bytesUntilListing.get() <= 0
-                || chain.deltas().size()
-                        >= Math.min(
-                                limits.chainDeltas,
-                                Math.max(MIN_CHAIN_DELTAS, chain.base().bytes() / BASE_BYTES_PER_DELTA))
-                || ageMillis >= config.baseInterval().toMillis()
-                || ageMillis >= config.retention().toMillis();
-    }
-
     private void uploadBase(long history) throws IOException {
-        long startNanos = System.nanoTime();
+        long startNanos = nanoTime();
         try (BaseRecords records = BaseRecords.take(store, source.registries)) {
             base = records;
             FrameInfo end = records.position();
@@ -692,8 +704,9 @@ public final class Uploader implements AutoCloseable {
             LOG.atInfo()
                     .addKeyValue("revision", end.revision())
                     .addKeyValue("history", "%016x".formatted(history))
-                    .addKeyValue("took", Duration.ofNanos(System.nanoTime() - startNanos))
+                    .addKeyValue("took", Duration.ofNanos(nanoTime() - startNanos))
                     .log("uploaded a base of the backup");
+            recordCluster(history, upload);
         } finally {
             base = null;
         }

@@ -54,7 +54,8 @@ abstract class ArchiveFixture implements Restore.Listener {
 
     List<String> oldKeyFiles = List.of();
     BackupConfig.Restore restoreMode = BackupConfig.Restore.NEVER;
-    Uploader.Limits limits = Uploader.Limits.DEFAULT;
+    UploadPolicy.Limits limits = UploadPolicy.Limits.DEFAULT;
+    private final AtomicLong passedNanos = new AtomicLong();
 
     private final Deque<AutoCloseable> resources = new ArrayDeque<>();
     private ArchiveUrl url;
@@ -95,6 +96,25 @@ abstract class ArchiveFixture implements Restore.Listener {
         clock.addAndGet(duration.toMillis());
     }
 
+    /** Lets time pass, which unlike a step of the wall clock also counts for the retention. */
+    final void pass(Duration duration) {
+        advanceClock(duration);
+        passedNanos.addAndGet(duration.toNanos());
+    }
+
+    /** Runs an uploader for some time, after which it lists the archive. */
+    final void backUpAfter(Duration duration, TestMember source) throws IOException {
+        try (Uploader uploader = start(source)) {
+            pass(duration);
+            inspect(uploader);
+            awaitBackup(uploader, source);
+        }
+    }
+
+    final RestoreTarget at(long millis) {
+        return RestoreTarget.ofTime(Instant.ofEpochMilli(millis), Instant.ofEpochMilli(clock.get()));
+    }
+
     static void await(ThrowingRunnable assertion) {
         Awaitility.await()
                 .atMost(Duration.ofSeconds(30))
@@ -108,12 +128,19 @@ abstract class ArchiveFixture implements Restore.Listener {
     /** Returns an uploader that is not active yet. */
     final Uploader newUploader(TestMember source, Duration interval) throws IOException {
         var config = new BackupConfig(
-                url, keyFile, oldKeyFiles, interval, BASE_INTERVAL, RETENTION, Duration.ZERO, restoreMode);
-        return closeLater(new Uploader(
+                url, keyFile, oldKeyFiles, interval, BASE_INTERVAL, RETENTION, Duration.ZERO, restoreMode, "", null);
+        Uploader uploader = new Uploader(
                 config,
                 new Archive(url, faults, keyFile, oldKeyFiles),
-                new Uploader.Source(source.store(), source.registries(), clock::get, PART_BYTES),
-                limits));
+                new Uploader.Source(
+                        source.store(),
+                        source.registries(),
+                        clock::get,
+                        () -> System.nanoTime() + passedNanos.get(),
+                        PART_BYTES),
+                limits);
+        uploader.startThreads();
+        return closeLater(uploader);
     }
 
     final Uploader newUploader(TestMember source) throws IOException {
@@ -206,9 +233,13 @@ abstract class ArchiveFixture implements Restore.Listener {
         return root.resolve(entry.part(0).name());
     }
 
+    /** Leaves out the records of the cluster. */
     final List<Path> files() throws IOException {
         try (Stream<Path> paths = Files.walk(root)) {
-            return paths.filter(Files::isRegularFile).sorted().toList();
+            return paths.filter(path ->
+                            Files.isRegularFile(path) && !path.toString().endsWith(".cluster"))
+                    .sorted()
+                    .toList();
         }
     }
 
@@ -219,7 +250,7 @@ abstract class ArchiveFixture implements Restore.Listener {
     }
 
     final long nextRevision(long nowMillis) throws IOException {
-        return catalog().clock(Upload::revision).next(nowMillis);
+        return catalog().revisionBump().next(nowMillis);
     }
 
     /** Returns a member that has restored itself at start. */

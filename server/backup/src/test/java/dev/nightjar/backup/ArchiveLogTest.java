@@ -75,7 +75,7 @@ class ArchiveLogTest extends ArchiveFixture implements ArchiveLog.Listener {
     }
 
     private RestoreTarget timeOf(long revision) {
-        return new RestoreTarget(0, member.expected(ofRevision(revision)).millis());
+        return at(member.expected(ofRevision(revision)).millis());
     }
 
     /** Writes history in the first base, overlapping deltas, uploads of several files, and a compacted base. */

@@ -170,7 +170,7 @@ class BranchTest extends ArchiveFixture {
     void member_that_restores_itself_with_a_slow_clock_keeps_earlier_times_exact() throws IOException {
         putAndBackUp(member, "1");
         putAndBackUp(member, "2");
-        RestoreTarget beforeSecond = new RestoreTarget(0, clock.get());
+        RestoreTarget beforeSecond = at(clock.get());
 
         restore(RestoreTarget.LATEST)
                 .resume(

@@ -18,33 +18,59 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests which files the retention removes. */
 class ExpiryTest extends ArchiveFixture {
-    private void setClock(Catalog.Entry base, Duration age) {
-        clock.set(base.upload().millis() + age.toMillis());
+    /** Adds a delta and a base to the archive of a running uploader. */
+    private Catalog.Entry addBase(Uploader uploader) throws IOException {
+        member.put("key", "before a base");
+        awaitBackup(uploader, member);
+        passAndInspect(uploader, BASE_INTERVAL);
+        return bases().getLast();
+    }
+
+    private void passAndInspect(Uploader uploader, Duration duration) {
+        await(() -> assertThat(uploader.isMaintaining()).isFalse());
+        pass(duration);
+        inspect(uploader);
     }
 
     @Test
     void files_expire_once_a_later_base_is_as_old_as_the_retention() throws IOException {
-        long first = putAndBackUp(member, "1");
-        Catalog.Entry second = addBase(member);
-        Catalog.Entry third = addBase(member);
+        long first = member.put("key", "1");
+        Uploader uploader = start(member);
+        Catalog.Entry second = addBase(uploader);
+        Catalog.Entry third = addBase(uploader);
         List<Path> all = files();
 
-        setClock(second, RETENTION.minusMillis(1));
-        backUp(member);
+        passAndInspect(uploader, RETENTION.minus(BASE_INTERVAL).minusSeconds(1));
         assertThat(files()).isEqualTo(all);
         assertRestoresFrom(first);
 
-        setClock(second, RETENTION);
-        backUp(member);
+        passAndInspect(uploader, Duration.ofSeconds(2));
         assertThat(bases()).containsExactly(second, third);
         assertThat(deltas()).hasSize(1);
         assertRestoresFrom(second.upload().revision());
         assertRestoreFails(RestoreTarget.ofRevision(first)).hasMessageContaining("it starts at");
 
-        setClock(third, RETENTION.multipliedBy(100));
-        backUp(member);
+        passAndInspect(uploader, RETENTION.multipliedBy(100));
         assertThat(files()).containsExactly(file(third));
         assertRestores(RestoreTarget.LATEST);
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {-90, 365})
+    void boot_with_a_wrong_clock_deletes_nothing(long days) throws IOException {
+        long first = putAndBackUp(member, "1");
+        addBase(member);
+        List<Path> all = files();
+
+        for (long step : new long[] {days, -days}) {
+            advanceClock(Duration.ofDays(step));
+            member.restart();
+            putAndBackUp(member, "after a step of " + step);
+            backUp(member);
+        }
+
+        assertThat(files()).containsAll(all);
+        assertRestores(RestoreTarget.ofRevision(first));
     }
 
     @Test
@@ -54,14 +80,15 @@ class ExpiryTest extends ArchiveFixture {
         Catalog.Entry first = bases().getFirst();
 
         for (int i = 1; i <= 2; i++) {
-            advanceClock(RETENTION);
+            pass(RETENTION.plusSeconds(1));
             long revision = member.put("key", "value" + i);
             await(() -> assertThat(bases().getLast().upload().revision()).isEqualTo(revision));
+            await(() -> assertThat(uploader.isMaintaining()).isFalse());
         }
 
         await(() -> assertThat(bases()).hasSize(2).doesNotContain(first));
         awaitBackup(uploader, member);
-        assertRestores(new RestoreTarget(0, clock.get() - RETENTION.toMillis()));
+        assertRestores(at(clock.get() - RETENTION.toMillis()));
     }
 
     @Test
@@ -92,14 +119,14 @@ class ExpiryTest extends ArchiveFixture {
 
     @Test
     void damaged_base_does_not_replace_older_files() throws IOException {
-        long first = putAndBackUp(member, "1");
+        long first = member.put("key", "1");
+        Uploader uploader = start(member);
         Catalog.Entry intact = bases().getFirst();
-        Catalog.Entry damaged = addBase(member);
-        Catalog.Entry newest = addBase(member);
+        Catalog.Entry damaged = addBase(uploader);
+        Catalog.Entry newest = addBase(uploader);
         Files.write(file(damaged), new byte[] {1});
 
-        setClock(damaged, RETENTION);
-        backUp(member);
+        passAndInspect(uploader, RETENTION.minusMinutes(1));
 
         assertThat(bases()).containsExactly(intact, newest);
         assertRestoresFrom(first);
@@ -110,8 +137,7 @@ class ExpiryTest extends ArchiveFixture {
         putAndBackUp(member, "1");
         Files.write(file(bases().getFirst()), new byte[] {1});
 
-        advanceClock(RETENTION);
-        backUp(member);
+        backUpAfter(RETENTION, member);
 
         assertRestores(RestoreTarget.LATEST);
     }
@@ -132,8 +158,7 @@ class ExpiryTest extends ArchiveFixture {
         }
         kept.add(file(addBase(member)));
 
-        advanceClock(RETENTION.multipliedBy(2));
-        backUp(member);
+        backUpAfter(RETENTION.multipliedBy(2), member);
 
         assertThat(files()).containsExactlyInAnyOrderElementsOf(kept);
         assertThat(catalog().foreignFiles()).isEqualTo(3);
@@ -149,29 +174,29 @@ class ExpiryTest extends ArchiveFixture {
         putAndBackUp(copy, "copy");
         addBase(member);
 
-        advanceClock(RETENTION);
-        backUp(member);
+        backUpAfter(RETENTION, member);
         assertThat(bases()).contains(shared);
         assertThat(deltas()).hasSize(2);
         assertRestores(copy, catalog().branches().getFirst(), RestoreTarget.LATEST);
 
         backUp(copy); // takes a base
-        advanceClock(RETENTION);
-        backUp(member);
+        backUpAfter(RETENTION, member);
         assertThat(bases()).hasSize(2).doesNotContain(shared);
         assertRestores(member, catalog().branches().getFirst(), RestoreTarget.LATEST);
         assertRestores(copy, catalog().branches().getLast(), RestoreTarget.LATEST);
     }
 
     @Test
-    void reading_a_base_back_does_not_delay_the_first_delta() throws IOException {
+    void reading_a_base_back_does_not_delay_deltas() throws IOException {
         member.putMany(80);
-        backUp(member);
-        advanceClock(RETENTION);
+        Uploader uploader = start(member);
+        pass(RETENTION);
         faults.block("open .*part");
 
-        member.put("key", "2");
-        catchUp(member);
+        for (String value : List.of("2", "3")) {
+            member.put("key", value);
+            awaitBackup(uploader, member);
+        }
 
         await(() -> assertThat(faults.faults()).isPositive());
         assertRestores(RestoreTarget.LATEST);
@@ -184,7 +209,6 @@ class ExpiryTest extends ArchiveFixture {
         putAndBackUp(member, "1");
         addBase(member);
         List<Path> before = files();
-        advanceClock(RETENTION);
         member.putMany(40);
         member.putMany(40);
         member.compactAndMerge();
@@ -192,6 +216,7 @@ class ExpiryTest extends ArchiveFixture {
         faults.fail(requests);
 
         Uploader uploader = start(member);
+        pass(RETENTION.plusSeconds(1));
         member.put("key", "2");
         awaitBackup(uploader, member);
 

@@ -10,8 +10,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -121,6 +124,52 @@ class ForkTest extends ArchiveFixture {
         inspect(uploader);
         assertThat(uploader.isForked()).isFalse();
         assertRestores(successor, catalog().select(null), RestoreTarget.LATEST);
+    }
+
+    /** The old server makes its change before or after the restore, and uploads it afterwards. */
+    @ParameterizedTest
+    @CsvSource({"true, true, successor", "true, false, old", "false, false, old", "false, true, neither"})
+    void late_upload_needs_a_choice_only_if_both_servers_have_written_since_the_restore(
+            boolean changedBefore, boolean successorWrites, String winner) throws IOException {
+        putAndBackUp(member, "1");
+        if (changedBefore) {
+            member.put("key", "late");
+        }
+        TestMember successor = resume("successor");
+        if (successorWrites) {
+            putAndBackUp(successor, "new");
+        }
+        if (!changedBefore) {
+            member.put("key", "late");
+        }
+        backUp(member);
+
+        List<Branch> branches = Catalog.listRecent(archive()).branches().stream()
+                .sorted(Comparator.comparingLong(branch -> branch.newest().revision()))
+                .toList();
+
+        assertThat(branches).hasSize(2);
+        assertThat(branches.getFirst().supersedes(branches.getLast())).isEqualTo(winner.equals("old"));
+        assertThat(branches.getLast().supersedes(branches.getFirst())).isEqualTo(winner.equals("successor"));
+    }
+
+    @Test
+    void abandoned_branch_is_no_fork_until_somebody_adds_to_it() throws IOException {
+        restoreMode = BackupConfig.Restore.ALWAYS;
+        putAndBackUp(member, "1");
+        TestMember survivor = closeLater(member.copy(directory.resolve("survivor")));
+        putAndBackUp(member, "lost");
+        archive().abandon(catalog().select(null));
+
+        survivor.put("key", "2");
+        Uploader uploader = start(survivor);
+        assertThat(uploader.isForked()).isFalse();
+        assertRestores(survivor, catalog().select(null), RestoreTarget.LATEST);
+
+        putAndBackUp(member, "still alive");
+        inspect(uploader);
+        assertThat(uploader.isForked()).isTrue();
+        assertRestoreFails(RestoreTarget.LATEST).hasMessageContaining("more than one history");
     }
 
     @Test

@@ -11,6 +11,7 @@ import dev.nightjar.proto.etcdserverpb.AuthRoleDeleteRequest;
 import dev.nightjar.proto.etcdserverpb.AuthUserDeleteRequest;
 import dev.nightjar.state.apply.AuthChange;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -54,8 +55,7 @@ class RestoreTest extends ArchiveFixture {
     private void assertRestoresTimes(int step) throws IOException {
         Branch branch = catalog().select(null);
         for (int i = 1; i < member.points().size(); i += step) {
-            assertRestores(
-                    member, branch, new RestoreTarget(0, member.points().get(i).millis()));
+            assertRestores(member, branch, at(member.points().get(i).millis()));
         }
     }
 
@@ -160,7 +160,7 @@ class RestoreTest extends ArchiveFixture {
         }
 
         assertRestoresFrom(first);
-        assertRestores(new RestoreTarget(0, clock.get() + 1));
+        assertRestores(at(clock.get() + 1));
     }
 
     @Test
@@ -240,7 +240,7 @@ class RestoreTest extends ArchiveFixture {
 
         assertThat(bases()).hasSize(2);
         assertThat(catalog().select(null).periods()).hasSize(1);
-        assertRestores(new RestoreTarget(0, idleMillis));
+        assertRestores(at(idleMillis));
     }
 
     @Test
@@ -252,8 +252,99 @@ class RestoreTest extends ArchiveFixture {
                 .hasMessageContaining("is not backed up; the backup ends at revision " + revision);
         assertRestoreFails(RestoreTarget.ofRevision(revision - 1))
                 .hasMessageContaining("it starts at revision " + revision);
-        assertRestoreFails(new RestoreTarget(0, clock.get() - 1))
-                .hasMessageContaining("it starts at revision " + revision);
+        assertRestoreFails(at(clock.get() - 1)).hasMessageContaining("it starts at revision " + revision);
+    }
+
+    /** A short step stops the times of revisions, and a long one takes them back. */
+    @ParameterizedTest
+    @CsvSource({"PT-3H, true", "P-90D, true", "P-90D, false"})
+    void time_around_a_boot_with_a_clock_that_is_behind_is_ambiguous(Duration step, boolean uploadsMeanwhile)
+            throws IOException {
+        putAndBackUp(member, "1");
+        RestoreTarget good = RestoreTarget.ofRevision(putAndBackUp(member, "good"));
+        long afterGood = clock.addAndGet(1000);
+        putAndBackUp(member, "mistake");
+        long beforeBoot = clock.addAndGet(600_000);
+
+        advanceClock(step);
+        member.restart();
+        member.put("key", "with the wrong clock");
+        if (uploadsMeanwhile) {
+            backUp(member);
+            assertRestoreFails(at(afterGood)).hasMessageContaining("is ambiguous");
+        }
+        advanceClock(step.negated().plusMinutes(10));
+        putAndBackUp(member, "with the right clock");
+
+        assertRestoreFails(at(beforeBoot)).hasMessageContainingAll("is ambiguous", "pass a revision");
+        assertRestores(good);
+        assertThat(restore(at(clock.get() + 1)).run(0, source -> ScratchStore.restore(directory, source, 0)))
+                .satisfies(result -> result.written().close())
+                .returns(member.revision(), Restore.Result::revision);
+    }
+
+    @Test
+    void base_of_an_idle_store_reveals_a_clock_that_is_behind() throws IOException {
+        putAndBackUp(member, "1");
+        putAndBackUp(member, "good");
+        advanceClock(Duration.ofDays(100));
+        backUp(member);
+        assertThat(bases().getLast().upload().millis()).isEqualTo(clock.get());
+        long beforeBoot = clock.addAndGet(1000);
+        advanceClock(Duration.ofDays(-60));
+        member.restart();
+        putAndBackUp(member, "mistake");
+        advanceClock(Duration.ofDays(61));
+
+        assertRestoreFails(at(beforeBoot)).hasMessageContaining("is ambiguous");
+    }
+
+    @Test
+    void clock_that_was_ahead_makes_only_the_time_of_its_changes_ambiguous() throws IOException {
+        putAndBackUp(member, "1");
+        long before = clock.addAndGet(1000);
+        advanceClock(Duration.ofDays(365));
+        putAndBackUp(member, "with the wrong clock");
+        advanceClock(Duration.ofDays(-365));
+        long revision = putAndBackUp(member, "with the right clock");
+        long after = clock.addAndGet(1000);
+        putAndBackUp(member, "later");
+
+        assertRestoreFails(at(before)).hasMessageContaining("is ambiguous");
+        try (ScratchStore restored = run(restore(at(after)))) {
+            assertThat(restored.store().publishedRevision()).isEqualTo(revision);
+        }
+    }
+
+    @Test
+    void bump_follows_the_writes_and_ignores_earlier_bumps() throws IOException {
+        putAndBackUp(member, "1");
+        TestMember resumed = resume("resumed");
+        for (int i = 0; i < 10; i++) {
+            resumed.put("key", "2");
+        }
+        backUp(resumed);
+
+        assertThat(catalog().revisionBump().highest()).isEqualTo(resumed.revision());
+        assertThat(catalog().revisionBump().peakPerHour()).isBetween(10L, 30L);
+        assertThat(catalog().revisionBump().averagePerHour()).isBetween(1L, 5L);
+    }
+
+    @Test
+    void listing_for_the_latest_point_leaves_out_the_deltas_before_the_last_two_bases() throws IOException {
+        putAndBackUp(member, "1");
+        for (int i = 0; i < 4; i++) {
+            addBase(member);
+        }
+        putAndBackUp(member, "2");
+
+        Catalog recent = Catalog.listRecent(archive());
+
+        assertThat(recent.entries())
+                .filteredOn(entry -> !entry.upload().isBase())
+                .containsAll(deltas().subList(3, 5))
+                .hasSize(3);
+        assertRestores(member, recent.select(null), RestoreTarget.LATEST);
     }
 
     @Test
@@ -261,7 +352,7 @@ class RestoreTest extends ArchiveFixture {
         putAndBackUp(member, "1");
         String start = bases().getFirst().upload().describe().replaceAll(".*\\(|\\)", "");
 
-        assertRestores(RestoreTarget.ofTime(Instant.parse(start)));
+        assertRestores(at(Instant.parse(start).toEpochMilli()));
     }
 
     @Test
@@ -292,7 +383,7 @@ class RestoreTest extends ArchiveFixture {
         lagging.replicate(member, member.store().appliedIndex(), 1);
         member.put("key", "2");
         member.put("key", "3");
-        RestoreTarget beforeLast = new RestoreTarget(0, clock.get());
+        RestoreTarget beforeLast = at(clock.get());
         advanceClock(BASE_INTERVAL);
 
         try (Uploader uploader = start(lagging)) {
@@ -311,11 +402,11 @@ class RestoreTest extends ArchiveFixture {
         advanceClock(BASE_INTERVAL.multipliedBy(2));
         member.put("key", "1");
         member.put("key", "2");
-        RestoreTarget beforeLast = new RestoreTarget(0, clock.get());
-        advanceClock(BASE_INTERVAL.negated());
+        RestoreTarget beforeLast = at(clock.get());
         faults.fail("put .*base");
         catchUp(member).close();
         faults.heal();
+        advanceClock(BASE_INTERVAL.negated());
         member.renew(1);
 
         try (Uploader _ = start(member)) {

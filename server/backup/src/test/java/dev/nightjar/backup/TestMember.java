@@ -67,6 +67,7 @@ import java.util.stream.Stream;
 
 /** A state machine with small segments. It remembers its state after each command, which restores are compared with. */
 final class TestMember implements AutoCloseable {
+    private final FileSystem files;
     private final Path directory;
     private final AtomicLong clock;
     private final Map<Long, LogEntry> log = new HashMap<>();
@@ -85,6 +86,11 @@ final class TestMember implements AutoCloseable {
 
     /** Opens a new or an existing store, and starts a term. */
     TestMember(Path directory, AtomicLong clock) throws IOException {
+        this(FileSystem.real(), directory, clock);
+    }
+
+    TestMember(FileSystem files, Path directory, AtomicLong clock) throws IOException {
+        this.files = files;
         this.directory = directory;
         this.clock = clock;
         open();
@@ -93,9 +99,9 @@ final class TestMember implements AutoCloseable {
 
     /** Returns a member whose store is restored at a Raft index. */
     static TestMember restore(Path directory, AtomicLong clock, RestoreSource source, long index) throws IOException {
-        source.writeHistory(openLog(directory), 0);
+        source.writeHistory(openLog(FileSystem.real(), directory), 0);
         LeaseTable leases = new LeaseTable();
-        try (MvccStore store = MvccStore.open(openLog(directory), leases)) {
+        try (MvccStore store = MvccStore.open(openLog(FileSystem.real(), directory), leases)) {
             var state =
                     new StoreRestore.RestoredState(store, new Registries(store, leases, LoginListener.NONE), index, 1);
             source.writeMetadata(state);
@@ -105,13 +111,13 @@ final class TestMember implements AutoCloseable {
         return new TestMember(directory, clock);
     }
 
-    private static SegmentLog openLog(Path directory) throws IOException {
-        return SegmentLog.open(new SegmentLog.Options(FileSystem.real(), directory, 4096, 1, Runnable::run));
+    private static SegmentLog openLog(FileSystem files, Path directory) throws IOException {
+        return SegmentLog.open(new SegmentLog.Options(files, directory, 4096, 1, Runnable::run));
     }
 
     private void open() throws IOException {
         LeaseTable leases = new LeaseTable();
-        store = MvccStore.open(openLog(directory), leases);
+        store = MvccStore.open(openLog(files, directory), leases);
         registries = new Registries(store, leases, LoginListener.NONE);
         WatchableStore watches = new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE);
         applier = new Applier(
@@ -158,8 +164,8 @@ final class TestMember implements AutoCloseable {
     /** Restarts this member, and returns one that runs on a copy of its files. */
     TestMember copy(Path target) throws IOException {
         store.close();
-        try (Stream<Path> files = Files.walk(directory)) {
-            for (Path file : files.toList()) {
+        try (Stream<Path> paths = Files.walk(directory)) {
+            for (Path file : paths.toList()) {
                 Files.copy(file, target.resolve(directory.relativize(file)));
             }
         }

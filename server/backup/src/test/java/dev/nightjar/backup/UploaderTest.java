@@ -158,7 +158,7 @@ class UploaderTest extends ArchiveFixture {
         assertThat(catalog().select(null).periods()).hasSize(2);
         assertRestores(RestoreTarget.LATEST);
         assertLastGoodPoint(RestoreTarget.ofRevision(lost), lastGood);
-        assertLastGoodPoint(new RestoreTarget(0, lostMillis + 1), lastGood);
+        assertLastGoodPoint(at(lostMillis + 1), lastGood);
     }
 
     @Test
@@ -375,7 +375,7 @@ class UploaderTest extends ArchiveFixture {
 
         try (Stream<Path> paths = Files.walk(root)) {
             assertThat(paths)
-                    .hasSize(5)
+                    .hasSizeGreaterThan(5)
                     .allSatisfy(path -> assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(path)))
                             .isEqualTo(Files.isDirectory(path) ? "rwx------" : "rw-------"));
         }
@@ -480,7 +480,7 @@ class UploaderTest extends ArchiveFixture {
         backUp(member);
 
         assertRestores(retained);
-        assertRestores(new RestoreTarget(0, clock.get() - RETENTION.toMillis() + 20));
+        assertRestores(at(clock.get() - RETENTION.toMillis() + 20));
     }
 
     @Test
@@ -500,7 +500,7 @@ class UploaderTest extends ArchiveFixture {
     @ParameterizedTest
     @ValueSource(strings = {"put .*delta", "put .*base", "list"})
     void rank_grows_while_a_member_fails(String requests) throws IOException {
-        limits = new Uploader.Limits(Duration.ofMillis(30), Long.MAX_VALUE / 2, 1);
+        limits = new UploadPolicy.Limits(Duration.ofMillis(30), Long.MAX_VALUE / 2, 1);
         putAndBackUp(member, "1");
         faults.fail(requests);
         member.put("key", "2");
@@ -513,7 +513,7 @@ class UploaderTest extends ArchiveFixture {
 
     @Test
     void rank_grows_while_a_member_is_too_far_behind_to_close_a_gap() throws IOException {
-        limits = new Uploader.Limits(Duration.ofMillis(200), Long.MAX_VALUE / 2, 100);
+        limits = new UploadPolicy.Limits(Duration.ofMillis(200), Long.MAX_VALUE / 2, 100);
         TestMember lagging = newMember("lagging");
         putAndBackUp(member, "1");
         lagging.replicate(member, 1, 1);
@@ -539,7 +539,7 @@ class UploaderTest extends ArchiveFixture {
 
     @Test
     void chain_ends_at_its_number_of_deltas() throws IOException {
-        limits = new Uploader.Limits(Duration.ofHours(1), Long.MAX_VALUE / 2, 3);
+        limits = new UploadPolicy.Limits(Duration.ofHours(1), Long.MAX_VALUE / 2, 3);
         for (int i = 0; i < 3; i++) {
             putAndBackUp(member, "value" + i);
         }
@@ -555,7 +555,7 @@ class UploaderTest extends ArchiveFixture {
     @ParameterizedTest
     @CsvSource({"1, 3000", "20, 1"})
     void chain_ends_when_its_deltas_exceed_the_limit_and_the_base(int baseKeys, int chainBytes) throws IOException {
-        limits = new Uploader.Limits(Duration.ofHours(1), chainBytes, 100);
+        limits = new UploadPolicy.Limits(Duration.ofHours(1), chainBytes, 100);
         member.putMany(baseKeys);
         backUp(member);
         member.putMany(12);

@@ -10,6 +10,7 @@ import dev.nightjar.base.GoDuration;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Validates the backup flags of a member that has {@code --backup-url}. */
@@ -30,6 +31,7 @@ final class BackupConfigReader {
                     + " (set to " + GoDuration.format(interval) + ")");
         }
         String keyFile = flags.get(Flags.BACKUP_KEY_FILE);
+        BackupConfig.Restore restore = restore(cluster);
         return new BackupConfig(
                 url,
                 keyFile.isEmpty() ? null : Path.of(keyFile),
@@ -38,7 +40,18 @@ final class BackupConfigReader {
                 positive(Flags.BACKUP_BASE_INTERVAL, flags.get(Flags.BACKUP_BASE_INTERVAL)),
                 positive(Flags.BACKUP_RETENTION, retention()),
                 positive(Flags.BACKUP_SHUTDOWN_TIMEOUT, flags.get(Flags.BACKUP_SHUTDOWN_TIMEOUT)),
-                restore(cluster));
+                restore,
+                flags.get(Flags.BACKUP_RESTORE_HISTORY),
+                revisionBump());
+    }
+
+    private @Nullable Long revisionBump() throws ConfigException {
+        String text = flags.get(Flags.BACKUP_RESTORE_BUMP_REVISION);
+        if (!text.matches("[0-9]{0,13}")) {
+            throw new ConfigException(
+                    "--backup-restore-bump-revision must be a number of up to 13 digits (set to \"" + text + "\")");
+        }
+        return text.isEmpty() ? null : Long.valueOf(text);
     }
 
     private ArchiveUrl url(ServerConfig.Member member) throws ConfigException {
@@ -84,7 +97,12 @@ final class BackupConfigReader {
     private BackupConfig.Restore restore(ServerConfig.Cluster cluster) throws ConfigException {
         String mode = flags.get(Flags.BACKUP_RESTORE);
         if (mode.equals("never")) {
-            return BackupConfig.Restore.NEVER;
+            for (Flag<String> flag : List.of(Flags.BACKUP_RESTORE_HISTORY, Flags.BACKUP_RESTORE_BUMP_REVISION)) {
+                if (!flags.get(flag).isEmpty()) {
+                    throw new ConfigException("--" + flag.name() + " requires --backup-restore=if-exists or always");
+                }
+            }
+            return flags.isSet(Flags.BACKUP_RESTORE) ? BackupConfig.Restore.NEVER : BackupConfig.Restore.UNSET;
         }
         String conflict;
         if (cluster.readReplica()) {

@@ -134,7 +134,7 @@ final class ConfigFile {
 
     /** Converts YAML's booleans and numbers. Any other text is returned unchanged. */
     private static String toFlagSyntax(FlagType<?> type, String text) {
-        if (type == FlagType.BOOL) {
+        if (type.isBool()) {
             return YAML_BOOLEANS.getOrDefault(text.toLowerCase(Locale.ROOT), text);
         }
         BigInteger number = type.isInteger() || type == FlagType.DURATION ? wholeNumber(text) : null;

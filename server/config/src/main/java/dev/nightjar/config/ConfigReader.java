@@ -150,7 +150,7 @@ final class ConfigReader {
             throw new ConfigException(
                     "--compact-hash-check-time must be >0 (set to " + GoDuration.format(compactHashInterval) + ")");
         }
-        if (flags.get(Flags.READ_REPLICA) && flags.get(Flags.FORCE_NEW_CLUSTER)) {
+        if (flags.get(Flags.READ_REPLICA) && !flags.get(Flags.FORCE_NEW_CLUSTER).isEmpty()) {
             throw new ConfigException(
                     "--force-new-cluster makes this member the only voter; remove either it or --read-replica");
         }
@@ -260,15 +260,19 @@ final class ConfigReader {
                 flags.get(Flags.ENABLE_GRPC_REFLECTION));
     }
 
-    private ServerConfig.Auth auth() {
+    private ServerConfig.Auth auth() throws ConfigException {
         long ttlSeconds = flags.get(Flags.AUTH_TOKEN_TTL);
         long cost = flags.get(Flags.BCRYPT_COST);
         String passwordFile = flags.get(Flags.ROOT_PASSWORD_FILE);
+        if (flags.get(Flags.RESET_ROOT_PASSWORD) && passwordFile.isEmpty()) {
+            throw new ConfigException("--reset-root-password requires --root-password-file");
+        }
         return new ServerConfig.Auth(
                 flags.get(Flags.AUTH_TOKEN),
                 Duration.ofNanos(TimeUnit.SECONDS.toNanos(ttlSeconds == 0 ? DEFAULT_TOKEN_TTL_SECONDS : ttlSeconds)),
                 cost < MIN_BCRYPT_COST || cost > MAX_BCRYPT_COST ? DEFAULT_BCRYPT_COST : (int) cost,
-                passwordFile.isEmpty() ? null : Path.of(passwordFile));
+                passwordFile.isEmpty() ? null : Path.of(passwordFile),
+                flags.get(Flags.RESET_ROOT_PASSWORD));
     }
 
     private ServerConfig.Http http(LogLevel logLevel) {

@@ -45,7 +45,7 @@ record Flag<T>(Section section, String name, FlagType<T> type, String defaultTex
     }
 
     boolean isBool() {
-        return type == FlagType.BOOL;
+        return type.isBool();
     }
 
     /** Returns the name of the flag's environment variable, for example {@code ETCD_DATA_DIR}. */

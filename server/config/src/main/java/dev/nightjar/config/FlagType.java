@@ -16,6 +16,11 @@ import org.jspecify.annotations.Nullable;
 final class FlagType<T> {
     static final FlagType<String> STRING = new FlagType<>("string", text -> text);
     static final FlagType<Boolean> BOOL = new FlagType<>("bool", FlagType::parseBool);
+
+    /** Parses to an empty text for false, and otherwise to {@code true} or the confirmation that a refusal has named. */
+    static final FlagType<String> FORCE =
+            new FlagType<>("bool|at-INDEX", text -> text.matches("at-[0-9]+") ? text : parseBool(text) ? "true" : "");
+
     static final FlagType<Duration> DURATION = new FlagType<>("duration", FlagType::parseDuration);
     static final FlagType<List<ServerUrl>> URLS =
             new FlagType<>("URL list", text -> text.isEmpty() ? List.of() : ServerUrl.parseList(text));
@@ -78,6 +83,10 @@ final class FlagType<T> {
     /** Parses a value. The exception's message does not name the flag. */
     T parse(String text) throws ConfigException {
         return parser.parse(text);
+    }
+
+    boolean isBool() {
+        return this == BOOL || this == FORCE;
     }
 
     boolean isInteger() {

@@ -101,9 +101,10 @@ final class Flags {
                     + " 'member add --read-replica' or 'member add --learner'.");
     static final Flag<Long> MAX_READ_REPLICAS = define(CLUSTERING, "max-read-replicas", INT64, "32")
             .help("Maximum number of read replicas in the cluster, up to 50. Set the same value on all members.");
-    static final Flag<Boolean> FORCE_NEW_CLUSTER = define(CLUSTERING, "force-new-cluster", BOOL, "false")
+    static final Flag<String> FORCE_NEW_CLUSTER = define(CLUSTERING, "force-new-cluster", FlagType.FORCE, "false")
             .help("Create a one-member cluster from this member's data, to recover from permanent quorum loss."
-                    + " The other members must never be restarted.");
+                    + " The other members must never be restarted. If the backup has changes that would be lost, the"
+                    + " member exits and names the value at-INDEX that confirms the loss.");
     static final Flag<Duration> CORRUPT_CHECK_TIME = define(CLUSTERING, "corrupt-check-time", DURATION, "0s")
             .help("Interval between full hash comparisons across members. 0 disables them. No effect in a"
                     + " one-member cluster.");
@@ -255,7 +256,14 @@ final class Flags {
             .help("Whether a member with an empty data directory restores the newest state at startup. If the"
                     + " archive holds no backup, 'always' fails, and 'if-exists' starts empty provided that the"
                     + " directory or bucket exists. Both fail if the archive cannot be read. A cluster needs"
-                    + " --initial-cluster-state=auto, and is restored only if all of its members are empty.");
+                    + " --initial-cluster-state=auto, and is restored only if all of its members are empty. Such a"
+                    + " cluster starts empty beside a backup only if 'never' is set explicitly.");
+    static final Flag<String> BACKUP_RESTORE_HISTORY = define(BACKUP, "backup-restore-history", STRING, "")
+            .help("The history that --backup-restore takes if it would otherwise wait or fail for lack of a decision."
+                    + " The log names the possible values. Each applies to one restore, and is ignored afterwards.");
+    static final Flag<String> BACKUP_RESTORE_BUMP_REVISION = define(BACKUP, "backup-restore-bump-revision", STRING, "")
+            .help("The number that --backup-restore adds to the revision; 0 keeps the revision and the history. By"
+                    + " default, enough to exceed what the store can have used since its last upload.");
 
     static final Flag<List<String>> STANDBY_OF = define(STANDBY, "standby-of", LIST, "")
             .help("Client URLs of an etcd or Nightjar cluster, the source, that this cluster follows as a read-only"
@@ -420,6 +428,9 @@ final class Flags {
             .help("File with a password for the user root. If authentication is disabled at startup, the member"
                     + " sets this password and enables authentication before it serves clients. Otherwise nothing"
                     + " changes. Not an etcd flag.");
+    static final Flag<Boolean> RESET_ROOT_PASSWORD = define(AUTH, "reset-root-password", BOOL, "false")
+            .help("Set the password of root to that in --root-password-file at startup, even if authentication is"
+                    + " enabled. For a password that was lost. Not an etcd flag.");
 
     static final Flag<String> LOGGER =
             define(LOGGING, "logger", STRING, "zap").help("Only 'zap' is accepted, as in etcd.");

@@ -58,12 +58,16 @@ public record ServerConfig(
     public record Member(
             String name, Path dataDir, @Nullable Path walDir) {}
 
-    /** Cluster settings. {@code initial}, {@code state} and {@code discovery} select the cluster of an empty member. */
+    /**
+     * Cluster settings. {@code initial}, {@code state} and {@code discovery} select the cluster of an empty member.
+     *
+     * @param force {@code --force-new-cluster}: empty for false, {@code true}, or {@code at-INDEX}
+     */
     public record Cluster(
             InitialCluster initial,
             ClusterState state,
             Discovery discovery,
-            boolean forceNew,
+            String force,
             boolean readReplica,
             Reconfig reconfig,
             Checks checks) {
@@ -137,7 +141,8 @@ public record ServerConfig(
             String token,
             Duration simpleTokenTtl,
             int bcryptCost,
-            @Nullable Path rootPasswordFile) {}
+            @Nullable Path rootPasswordFile,
+            boolean resetRootPassword) {}
 
     /** Client connection settings. Server pings are disabled if the keepalive interval or timeout is zero. */
     public record Grpc(

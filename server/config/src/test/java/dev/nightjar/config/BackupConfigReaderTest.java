@@ -43,7 +43,9 @@ class BackupConfigReaderTest {
                         Duration.ofDays(1),
                         Duration.ofDays(7),
                         Duration.ofSeconds(20),
-                        BackupConfig.Restore.NEVER));
+                        BackupConfig.Restore.UNSET,
+                        "",
+                        null));
     }
 
     @Test
@@ -57,6 +59,8 @@ class BackupConfigReaderTest {
                 backup-old-key-files: [old, none]
                 backup-shutdown-timeout: 1m
                 backup-restore: if-exists
+                backup-restore-history: a/b/1
+                backup-restore-bump-revision: 1000
                 """);
         BackupConfig config = backup(read("--config-file=" + file));
 
@@ -70,7 +74,9 @@ class BackupConfigReaderTest {
                         Duration.ofHours(6),
                         Duration.ofHours(36),
                         Duration.ofMinutes(1),
-                        BackupConfig.Restore.IF_EXISTS));
+                        BackupConfig.Restore.IF_EXISTS,
+                        "a/b/1",
+                        1000L));
     }
 
     @Test
@@ -91,6 +97,8 @@ class BackupConfigReaderTest {
             --backup-base-interval=0                                | --backup-base-interval must be >0
             --backup-retention=0d                                   | --backup-retention must be >0
             --backup-retention=7                                    | a duration such as 7d
+            --backup-restore-history=a/b/1                          | requires --backup-restore
+            --backup-restore=always --backup-restore-bump-revision=-1 | must be a number
             --backup-restore=always --read-replica                  | combined with --read-replica
             --backup-restore=always --initial-cluster-state=existing | combined with --initial-cluster-state=existing
             --backup-restore=if-exists --discovery-srv=example.com  | combined with discovery

@@ -47,7 +47,8 @@ class ServerConfigTest {
         assertThat(config.client().grpc())
                 .isEqualTo(new ServerConfig.Grpc(
                         Duration.ofSeconds(5), Duration.ofHours(2), Duration.ofSeconds(20), 4_294_967_295L, 0, true));
-        assertThat(config.client().auth()).isEqualTo(new ServerConfig.Auth("simple", Duration.ofMinutes(5), 10, null));
+        assertThat(config.client().auth())
+                .isEqualTo(new ServerConfig.Auth("simple", Duration.ofMinutes(5), 10, null, false));
         assertThat(config.log())
                 .isEqualTo(
                         new ServerConfig.Log(LogLevel.INFO, ServerConfig.LogFormat.TERMINAL, List.of("stderr"), null));
@@ -110,7 +111,7 @@ class ServerConfigTest {
         assertThat(ServerConfig.of(Map.of("auth-token-ttl", ttl, "bcrypt-cost", cost))
                         .client()
                         .auth())
-                .isEqualTo(new ServerConfig.Auth("simple", expectedTtl, expectedCost, null));
+                .isEqualTo(new ServerConfig.Auth("simple", expectedTtl, expectedCost, null, false));
     }
 
     @ParameterizedTest

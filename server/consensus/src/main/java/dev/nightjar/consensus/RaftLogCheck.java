@@ -11,9 +11,10 @@ import java.util.List;
  *
  * @param firstIndex the index of the first entry; {@code lastIndex + 1} if the log is empty
  * @param lastIndex the index of the last entry
+ * @param lastTerm its term; 0 if the log is empty
  * @param repairs what recovery would truncate or delete on the next start
  */
-public record RaftLogCheck(long firstIndex, long lastIndex, List<Repair> repairs) {
+public record RaftLogCheck(long firstIndex, long lastIndex, long lastTerm, List<Repair> repairs) {
 
     /** Data left by a crash, from {@code offset} to the end of {@code file}. */
     public record Repair(String file, long offset, String description) {}

@@ -28,6 +28,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -158,8 +159,9 @@ final class BackupCommand extends Subcommand {
 
         @Override
         void run(Archive archive, Catalog catalog) throws IOException {
-            List<HistorySummary> histories =
-                    catalog.nonEmptyBranches().stream().map(HistorySummary::new).toList();
+            List<HistorySummary> histories = catalog.nonEmptyBranches().stream()
+                    .map(branch -> new HistorySummary(branch, catalog.isAbandoned(branch)))
+                    .toList();
             if (format == StoreCommand.Format.JSON) {
                 JsonArray json = new JsonArray();
                 histories.forEach(history -> json.add(history.toJson()));
@@ -270,7 +272,7 @@ final class BackupCommand extends Subcommand {
                 names = "--bump-revision",
                 paramLabel = "N",
                 description =
-                        "Add N to the revision and compact, so that caches reload; 0 keeps the revision and the history. Default: above all revisions of the archive and of earlier restores.")
+                        "Add N to the revision and compact, so that caches reload; 0 keeps the revision and the history. Default: enough to exceed what the store can have used since its last upload.")
         private @Nullable Long bump;
 
         @Option(names = "--mark-compacted", hidden = true)
@@ -340,7 +342,7 @@ final class BackupCommand extends Subcommand {
 
         /** @param revision the result, or 0 if it is not known yet */
         private static String describeRaise(StartingPoint start, long revision) {
-            if (start.deferredRaise() != null) {
+            if (start.deferredBump() != null) {
                 return "raised at the first start";
             }
             return revision > 0
@@ -355,7 +357,7 @@ final class BackupCommand extends Subcommand {
             try {
                 Moment moment = Moment.parse(at);
                 if (moment.time() != null) {
-                    return RestoreTarget.ofTime(moment.time());
+                    return RestoreTarget.ofTime(moment.time(), Instant.now());
                 } else if (moment.revision() > 0) {
                     return RestoreTarget.ofRevision(moment.revision());
                 }

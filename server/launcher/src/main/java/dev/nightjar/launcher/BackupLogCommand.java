@@ -20,6 +20,7 @@ import dev.nightjar.proto.v1.Author;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.io.UncheckedIOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -92,7 +93,7 @@ final class BackupLogCommand extends BackupCommand.ArchiveCommand {
 
     private static RestoreTarget target(Moment moment, RestoreTarget unset) {
         if (moment.time() != null) {
-            return RestoreTarget.ofTime(moment.time());
+            return RestoreTarget.ofTime(moment.time(), Instant.now());
         }
         return moment.revision() == 0 ? unset : RestoreTarget.ofRevision(moment.revision());
     }

@@ -18,12 +18,14 @@ import java.util.List;
 /** What {@code backup list} prints about one history. Immutable. */
 final class HistorySummary {
     private final Branch branch;
+    private final boolean abandoned;
     private final List<Branch.Chain> periods;
     private final long bases;
     private final long deltas;
     private final long bytes;
 
-    HistorySummary(Branch branch) {
+    HistorySummary(Branch branch, boolean abandoned) {
+        this.abandoned = abandoned;
         this.branch = branch;
         periods = branch.periods();
         bases = branch.entries().stream()
@@ -35,7 +37,7 @@ final class HistorySummary {
 
     void print(PrintStream out) {
         out.println("history " + branch.name() + ": " + count(bases, "base") + ", " + count(deltas, "delta") + ", "
-                + SnapshotCommand.formatSize(bytes));
+                + SnapshotCommand.formatSize(bytes) + (abandoned ? ", abandoned" : ""));
         for (Branch.Chain period : periods) {
             List<String> keys = keys(period);
             out.println("  from " + period.base().upload().describe() + " to "
@@ -59,6 +61,7 @@ final class HistorySummary {
         json.add("periods", restorable);
         json.add("latest", pointJson(branch.newest()));
         json.addProperty("latestRestorable", isLatestRestorable());
+        json.addProperty("abandoned", abandoned);
         return json;
     }
 

@@ -17,6 +17,8 @@ import dev.nightjar.fs.FileErrors;
 import dev.nightjar.launcher.logging.Logging;
 import dev.nightjar.member.NightjarServer;
 import dev.nightjar.member.StartupException;
+import dev.nightjar.member.bootstrap.IdleMonitoring;
+import dev.nightjar.member.metrics.Metrics;
 import dev.nightjar.node.datadir.EtcdImport;
 import dev.nightjar.node.datadir.Identity;
 import dev.nightjar.node.datadir.MemberRemovedException;
@@ -55,6 +57,9 @@ final class ServerProcess {
 
         /** Returns once the server is serving. An exception's message is shown to the operator. */
         RunningServer start(ServerConfig config) throws Exception;
+
+        /** Serves the health checks of a member that was removed, for as long as the process runs. */
+        default void serveRemoved(ServerConfig config) throws ConfigException, ListenException {}
     }
 
     /**
@@ -98,6 +103,12 @@ final class ServerProcess {
                         server.close();
                         return !server.isBackupIncomplete();
                     });
+        }
+
+        @Override
+        public void serveRemoved(ServerConfig config) throws ConfigException, ListenException {
+            var _ = new IdleMonitoring(
+                    config, new Metrics(), "this member was removed from its cluster; restart it to join again");
         }
 
         private static void checkTemporaryDirectory(ServerConfig config) {
@@ -172,6 +183,11 @@ final class ServerProcess {
         } catch (Exception e) {
             logShutdown("closing etcd server");
             logShutdown("closed etcd server");
+            if (e.getCause() instanceof MemberRemovedException
+                    && config.cluster().isAuto()) {
+                stayIdle();
+                return true;
+            }
             logStartFailure(e);
             return false;
         }
@@ -214,10 +230,10 @@ final class ServerProcess {
         if (cause instanceof MemberRemovedException) {
             LOG.atWarn().addKeyValue("error", cause.getMessage()).log("server error");
             if (config.cluster().isAuto()) {
-                LOG.warn("this process stays idle until it is stopped, because a restart would join the cluster again");
                 // Not on this thread, which belongs to the server.
                 Thread.ofPlatform().name("nightjar-close").start(() -> {
                     var _ = Objects.requireNonNull(running.get()).close().getAsBoolean();
+                    stayIdle();
                 });
                 return;
             }
@@ -227,6 +243,18 @@ final class ServerProcess {
         }
         LOG.atError().addMarker(Logging.FATAL).setCause(cause).log("the server failed");
         exit.accept(Main.EXIT_FAILURE);
+    }
+
+    /** A liveness probe must not restart a removed member either. */
+    private void stayIdle() {
+        LOG.warn("this process stays idle until it is stopped, because a restart would join the cluster again");
+        try {
+            launcher.serveRemoved(config);
+        } catch (ConfigException | ListenException e) {
+            LOG.atWarn()
+                    .addKeyValue("error", e.getMessage())
+                    .log("cannot serve the health checks of the removed member");
+        }
     }
 
     private void logShutdown(String message) {

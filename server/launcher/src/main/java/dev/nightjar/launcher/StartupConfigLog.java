@@ -47,7 +47,7 @@ final class StartupConfigLog {
         return line.addKeyValue("name", config.member().name())
                 .addKeyValue("data-dir", config.member().dataDir())
                 .addKeyValue("wal-dir", walDir == null ? "" : walDir)
-                .addKeyValue("force-new-cluster", config.cluster().forceNew())
+                .addKeyValue("force-new-cluster", !config.cluster().force().isEmpty())
                 .addKeyValue("heartbeat-interval", raft.heartbeatInterval())
                 .addKeyValue("election-timeout", raft.electionTimeout())
                 .addKeyValue("initial-election-tick-advance", raft.initialElectionTickAdvance())

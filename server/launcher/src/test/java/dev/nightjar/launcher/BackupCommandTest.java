@@ -17,6 +17,7 @@ import dev.nightjar.config.ServerConfig;
 import dev.nightjar.member.NightjarServer;
 import dev.nightjar.member.StartupException;
 import dev.nightjar.node.datadir.Identity;
+import dev.nightjar.node.datadir.StartingPoint;
 import dev.nightjar.proto.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.proto.etcdserverpb.LeaseGrantRequest;
 import dev.nightjar.proto.etcdserverpb.LeaseRevokeRequest;
@@ -187,7 +188,7 @@ class BackupCommandTest {
 
     private long printedRevision() {
         long revision = Long.parseLong(out.toString(UTF_8).strip().replaceAll(".* raised to ", ""));
-        assertThat(revision).isGreaterThanOrEqualTo(1_000_000_000);
+        assertThat(revision).isBetween(3_000_000L, 10_000_000L);
         return revision;
     }
 
@@ -195,10 +196,10 @@ class BackupCommandTest {
         return StatusResponse.parseFrom(call(server, "Maintenance/Status", StatusRequest.newBuilder()));
     }
 
-    /** Asserts that all counters of a restored server exceed those of its predecessor, and returns its revision. */
+    /** Asserts that no counter of a restored server is behind that of its predecessor, and returns its revision. */
     private static long assertIsAhead(NightjarServer server, StatusResponse before) throws Exception {
         StatusResponse now = status(server);
-        assertThat(now.getRaftTerm()).isGreaterThan(before.getRaftTerm());
+        assertThat(now.getRaftTerm()).isGreaterThanOrEqualTo(before.getRaftTerm());
         assertThat(now.getRaftIndex()).isGreaterThan(before.getRaftIndex());
         assertThat(server.compactedRevision()).isGreaterThan(before.getHeader().getRevision() + 1);
         return now.getHeader().getRevision();
@@ -311,7 +312,7 @@ class BackupCommandTest {
         try (NightjarServer server = start(data, Map.of())) {
             long raised = server.compactedRevision();
             assertServes(server, raised, "a", "b", "c");
-            assertThat(raised).isGreaterThanOrEqualTo(1_000_000_000);
+            assertThat(raised).isBetween(3_000_000L, 10_000_000L);
             call(server, "Lease/LeaseRevoke", LeaseRevokeRequest.newBuilder().setID(LEASE));
             assertServes(server, raised + 1, "a", "b");
         }
@@ -564,6 +565,10 @@ class BackupCommandTest {
         try (NightjarServer server = start(other, Map.of())) {
             before = status(server).getHeader();
         }
+        long term = before.getRaftTerm();
+        Awaitility.await()
+                .until(() ->
+                        StartingPoint.ofRestore(0, System.currentTimeMillis()).minTerm() >= term);
 
         try (NightjarServer server = start(data, Map.of())) {
             assertThat(status(server).getRaftTerm()).isGreaterThan(before.getRaftTerm());

@@ -23,6 +23,7 @@ import dev.nightjar.state.apply.AuthChange;
 import dev.nightjar.state.apply.CommandType;
 import dev.nightjar.state.apply.Result;
 import dev.nightjar.state.auth.AuthView;
+import dev.nightjar.state.auth.Caller;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -41,7 +42,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>It proposes the same commands as an administrator would, and picks each from the applied state, so it continues
  * the work of a killed or concurrent member. The commands are anonymous: those that are applied after authentication
- * was enabled are denied, and cannot overwrite a password.
+ * was enabled are denied, and cannot overwrite a password. Only {@code --reset-root-password} acts as root.
  */
 final class RootPassword {
     private static final Logger LOG = LoggerFactory.getLogger(RootPassword.class);
@@ -52,14 +53,20 @@ final class RootPassword {
     private static final int MAX_READ_BYTES = 4096;
 
     private final @Nullable String password;
+    private final boolean reset;
     private final PasswordHasher hasher;
 
-    private record Step(AuthChange change, Message.Builder request) {}
+    private record Step(AuthChange change, Message.Builder request, Caller caller) {
+        Step(AuthChange change, Message.Builder request) {
+            this(change, request, Caller.ANONYMOUS);
+        }
+    }
 
     /** Reads the file, if the flag is set. */
     RootPassword(ServerConfig.Auth config) throws StartupException {
         Path file = config.rootPasswordFile();
         password = file == null ? null : read(file);
+        reset = config.resetRootPassword();
         hasher = new PasswordHasher(config.bcryptCost(), SecureRandom::new);
     }
 
@@ -100,11 +107,48 @@ final class RootPassword {
                 .setName(ROOT)
                 .setPassword(password)
                 .build();
+        CompletableFuture<Boolean> differs = new CompletableFuture<>();
         hasher.verify(threads.passwords, auth.get(), login, () -> false, error -> {
-            if (error == ApiError.AUTH_FAILED || error == ApiError.NO_PASSWORD_USER) {
-                LOG.warn("--root-password-file does not match the password of root, which stays unchanged");
+            boolean mismatch = error == ApiError.AUTH_FAILED || error == ApiError.NO_PASSWORD_USER;
+            if (mismatch && !reset) {
+                LOG.warn(
+                        "--root-password-file does not match the password of root, which stays unchanged. If that password"
+                                + " is lost, restart a member with --reset-root-password, or the chart's auth.rbac.resetRootPassword");
             }
+            differs.complete(error != null);
         });
+        if (reset && differs.join()) {
+            resetPassword(auth, writes, threads, stopped, hasher.hash(password));
+        }
+    }
+
+    private static void resetPassword(
+            Supplier<AuthView> auth,
+            WritePath writes,
+            NodeThreads threads,
+            CompletableFuture<Throwable> stopped,
+            String hash)
+            throws StartupException {
+        if (auth.get().isNoPasswordUser(ROOT)) {
+            throw new StartupException("--reset-root-password cannot give a password to root, which was added with"
+                    + " --no-password; log in with a client certificate for root");
+        }
+        var request = AuthUserChangePasswordRequest.newBuilder().setName(ROOT).setHashedPassword(hash);
+        for (long delayMillis = 0; ; delayMillis = RETRY_MILLIS) {
+            Step step = new Step(
+                    AuthChange.USER_CHANGE_PASSWORD,
+                    request,
+                    new Caller(ROOT, auth.get().revision()));
+            ApiError error =
+                    propose(writes, threads, stopped, step, delayMillis).errorOrNull();
+            if (error == null) {
+                LOG.warn("reset the password of root; remove --reset-root-password");
+                return;
+            } else if (error == ApiError.STANDBY) {
+                throw new StartupException("cannot reset the password of root: " + error.text());
+            }
+            LOG.atWarn().addKeyValue("error", error.text()).log("failed to reset the password of root; will retry");
+        }
     }
 
     private static void proposeUntilEnabled(
@@ -165,7 +209,9 @@ final class RootPassword {
         byte[] body = step.change.encode(step.request.build().toByteArray());
         CompletableFuture<Result> result = new CompletableFuture<>();
         var _ = threads.ticker.schedule(
-                () -> writes.submit(CommandType.AUTH, body, result::complete), delayMillis, TimeUnit.MILLISECONDS);
+                () -> writes.submit(CommandType.AUTH, body, step.caller, result::complete),
+                delayMillis,
+                TimeUnit.MILLISECONDS);
         try {
             if (CompletableFuture.anyOf(stopped, result).get() instanceof Throwable reason) {
                 throw new StartupException("stopped while enabling authentication: " + reason.getMessage(), reason);

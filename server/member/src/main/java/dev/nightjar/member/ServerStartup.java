@@ -17,14 +17,13 @@ import dev.nightjar.config.ServerUrl;
 import dev.nightjar.config.Version;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.fs.FileErrors;
-import dev.nightjar.member.bootstrap.AutoBootstrap;
 import dev.nightjar.member.bootstrap.AutoPromotion;
 import dev.nightjar.member.bootstrap.Bootstrap;
 import dev.nightjar.member.bootstrap.BootstrapException;
 import dev.nightjar.member.bootstrap.Bootstrapper;
 import dev.nightjar.member.bootstrap.JoinClient;
 import dev.nightjar.member.bootstrap.JoinHandler;
+import dev.nightjar.member.bootstrap.MemberStart;
 import dev.nightjar.member.http.AccessController;
 import dev.nightjar.member.http.CleanPathHandler;
 import dev.nightjar.member.http.ClientHandler;
@@ -47,13 +46,13 @@ import dev.nightjar.member.metrics.Metrics;
 import dev.nightjar.member.metrics.NodeMetrics;
 import dev.nightjar.member.metrics.WatchMetrics;
 import dev.nightjar.member.trace.Tracing;
+import dev.nightjar.mvcc.stamp.RevisionBump;
 import dev.nightjar.node.AutomaticActionObserver;
 import dev.nightjar.node.Node;
 import dev.nightjar.node.NodeHealth;
 import dev.nightjar.node.NodeObservers;
 import dev.nightjar.node.NodeSettings;
 import dev.nightjar.node.NodeThreads;
-import dev.nightjar.node.datadir.Identity;
 import dev.nightjar.node.datadir.MemberInitializer;
 import dev.nightjar.node.datadir.MemberRemovedException;
 import dev.nightjar.node.datadir.UnusableFilesException;
@@ -74,6 +73,9 @@ import dev.nightjar.services.audit.AutomaticActionAuditor;
 import dev.nightjar.services.token.TokenProvider;
 import dev.nightjar.standby.Standby;
 import dev.nightjar.standby.StandbyConfig;
+import dev.nightjar.state.apply.CommandType;
+import dev.nightjar.state.apply.InitialState;
+import dev.nightjar.state.apply.Result;
 import dev.nightjar.state.cluster.StandbyRegistry;
 import dev.nightjar.watch.model.WatchLimits;
 import dev.nightjar.wire.EventLoops;
@@ -84,6 +86,7 @@ import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.server.WireServer;
 import dev.nightjar.wire.server.WireServer.ListenException;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -120,7 +123,9 @@ final class ServerStartup {
     private final Deque<Runnable> rollback = new ArrayDeque<>();
     private @Nullable AuditLog auditLog;
     private @Nullable Archive archive;
-    private @Nullable Upload restoredUpload;
+
+    /** If so, a removal during this start is new. An earlier one is no reason to stay away from the cluster. */
+    private boolean isKnownMember;
 
     ServerStartup(ServerConfig config, Metrics metrics, ServerEnvironment environment, AuditFile.Opener auditOpener) {
         this.config = config;
@@ -154,7 +159,8 @@ final class ServerStartup {
         ClientListener.preloadTls(config, Lifecycle.PRELOADER);
         openAuditLog();
         openArchive();
-        Bootstrap bootstrap = bootstrap();
+        MemberStart.Result start = prepareDataDirectory();
+        Bootstrap bootstrap = start.bootstrap();
 
         // Start the node and connect it to its peers.
         EventLoops loops = environment.loops().get();
@@ -165,8 +171,8 @@ final class ServerStartup {
         PeerConnections connections = PeerListener.newConnections(
                 config, bootstrap.identity(), environment.clock(), addresses, peerLoop, metrics);
         rollback.push(connections::close);
-        Node node = startNode(bootstrap, loops, connections, addresses, tokens);
-        BackupCoordinator backup = newBackup(node);
+        Node node = startNode(start, loops, connections, addresses, tokens);
+        BackupCoordinator backup = newBackup(node, start.restored());
         Standby standby = newStandby(node);
         StandbyRouter standbyRouter = routeStandby(node, standby);
         ResourcePool peerPool = config.budget().newPeerPool();
@@ -183,8 +189,10 @@ final class ServerStartup {
         WireServer metricsListener = ClientListener.openMetrics(
                 config, loops, node.pool, AccessController.sameOriginOnly(config, new CleanPathHandler(monitoring)));
         rollback.push(metricsListener::stopListening);
+        isKnownMember = start.isMember();
         awaitCluster(node, enterCluster(node, loops));
         addresses.enableConnections(node.replication.identityCheck);
+        bumpRevision(node);
         rootPassword.enableAuth(
                 node.state.registries.auth()::view, node.replication.writes, node.threads, node.stopped());
         startStandby(node, standby);
@@ -304,7 +312,8 @@ final class ServerStartup {
 
     private void bindMetrics(Node node) {
         MemberId self = node.raft.identity().memberId();
-        NodeMetrics.bindRaft(metrics, node.raft, node.replication.proposer, node.replication.reads.barrier());
+        NodeMetrics.bindRaft(
+                metrics, node.raft, node.state.store, node.replication.proposer, node.replication.reads.barrier());
         NodeMetrics.bindCluster(metrics, self, node.state.registries, node.membership.cluster, node.replication.clock);
         NodeMetrics.bindConfig(metrics, config.storage().quotaBytes(), config.features());
         NodeMetrics.bindStore(metrics, node.state.store, node.state.diskReserve);
@@ -344,13 +353,13 @@ final class ServerStartup {
         }
     }
 
-    private @Nullable BackupCoordinator newBackup(Node node) {
+    private @Nullable BackupCoordinator newBackup(Node node, @Nullable Upload restoredUpload) {
         if (archive == null) {
             return null;
         }
         int partBytes = config.budget().backupPartBytes();
-        var source =
-                new Uploader.Source(node.state.store, node.state.registries, node.replication.clock::millis, partBytes);
+        var source = new Uploader.Source(
+                node.state.store, node.state.registries, node.replication.clock::millis, System::nanoTime, partBytes);
         Uploader uploader = new Uploader(Objects.requireNonNull(config.backup()), archive, source);
         if (restoredUpload != null) {
             uploader.continueAfter(restoredUpload);
@@ -368,7 +377,7 @@ final class ServerStartup {
         return backup;
     }
 
-    private Bootstrap bootstrap()
+    private MemberStart.Result prepareDataDirectory()
             throws StartupException, BootstrapException, ConfigException, ListenException, UnusableFilesException {
         ServerConfig.Member member = config.member();
         MemberInitializer.raiseTermOfRestore(
@@ -377,50 +386,36 @@ final class ServerStartup {
             StandbyStartup.requireNoEtcdData(member.dataDir());
         }
         Bootstrapper.importEtcdData(config);
-        Bootstrap bootstrap;
-        if (config.cluster().isAuto()) {
-            try (AutoBootstrap auto = new AutoBootstrap(config, metrics)) {
-                bootstrap = initialize(auto.resolve());
-            }
-        } else {
-            bootstrap = initialize(Bootstrapper.resolve(config));
+        try (MemberStart start = new MemberStart(config, metrics, environment.clock())) {
+            return start.run();
         }
-        if (config.cluster().forceNew() && Identity.existsIn(member.dataDir())) {
-            MemberInitializer.forceNewCluster(
-                    member.dataDir(), member.walDir(), environment.clock().millis());
-        }
-        return bootstrap;
     }
 
-    /** Writes the initial state if this member starts a cluster. */
-    private Bootstrap initialize(Bootstrap bootstrap)
-            throws StartupException, BootstrapException, UnusableFilesException {
-        ServerConfig.Member member = config.member();
-        if (bootstrap.voters().isEmpty() || Identity.existsIn(member.dataDir())) {
-            return bootstrap;
+    /** Proposes the bump that {@code backup restore} has deferred, until this or another member's is applied. */
+    private void bumpRevision(Node node) throws StartupException {
+        RevisionBump bump = InitialState.pendingBump(node.state.store);
+        while (bump != null) {
+            byte[] revision = ByteBuffer.allocate(Long.BYTES)
+                    .putLong(bump.next(node.replication.clock.millis()))
+                    .array();
+            CompletableFuture<Boolean> ended = new CompletableFuture<>();
+            Consumer<Result> callback = result -> node.threads.tasks.executeAfter(
+                    result.errorOrNull() == null ? 0 : STATE_POLL_MILLIS, () -> ended.complete(true));
+            node.threads.ticker.execute(
+                    () -> node.replication.writes.submit(CommandType.REVISION_BUMP, revision, callback));
+            awaitCluster(node, ended);
+            bump = InitialState.pendingBump(node.state.store);
         }
-        var initializer =
-                new MemberInitializer(member.dataDir(), member.walDir(), bootstrap.identity(), bootstrap.members());
-        BackupConfig backup = config.backup();
-        if (backup != null && backup.restoresAtStart()) {
-            try (Archive source = Archive.open(backup.url(), backup.keyFile(), backup.oldKeyFiles())) {
-                restoredUpload = StartupRestore.run(backup, source, initializer, environment.clock());
-            } catch (IOException e) {
-                throw new StartupException("cannot restore the backup: " + FileErrors.describe(e), e);
-            }
-            if (Identity.existsIn(member.dataDir())) {
-                return Bootstrapper.resolve(config);
-            }
-        }
-        if (bootstrap.voters().size() > 1 || config.cluster().isAuto()) {
-            initializer.bootstrap();
-        }
-        return bootstrap;
     }
 
     private Node startNode(
-            Bootstrap bootstrap, EventLoops loops, PeerNetwork network, PeerAddressBook addresses, TokenProvider tokens)
+            MemberStart.Result start,
+            EventLoops loops,
+            PeerNetwork network,
+            PeerAddressBook addresses,
+            TokenProvider tokens)
             throws UnusableFilesException {
+        Bootstrap bootstrap = start.bootstrap();
         LogMetrics logMetrics = new LogMetrics(metrics);
         NodeObservers observers = new NodeObservers(
                 logMetrics,
@@ -438,7 +433,7 @@ final class ServerStartup {
         rollback.push(node::close);
         addresses.useRegistry(node.state.registries.members(), node.replication.consensus.membership()::isRequired);
         // With --force-new-cluster, the former peers must not connect until they have been removed.
-        if (!config.cluster().forceNew() || !bootstrap.members().isEmpty()) {
+        if (!start.forced() || !bootstrap.members().isEmpty()) {
             addresses.enableConnections(node.replication.identityCheck);
         }
         NodeThreads.repeat(node.threads.maintenance, TOKEN_MAINTENANCE_INTERVAL.toMillis(), tokens::maintain);
@@ -547,6 +542,7 @@ final class ServerStartup {
                 config,
                 node.raft,
                 node.state.registries,
+                node.state.store::published,
                 node.replication.reads.barrier(),
                 node.membership.cluster,
                 new JoinClient(config, loops),
@@ -554,7 +550,11 @@ final class ServerStartup {
         HttpHandler http = new HashKvHandler(
                 clusterId, node.state.store::publishedRevision, corruption::hash, joins.before(members));
         PeerListener listener = PeerListener.open(
-                config, loops, AccessController.sameOriginOnly(config, new CleanPathHandler(http)), connections, pool);
+                config,
+                loops,
+                AccessController.sameOriginOnly(config, new CleanPathHandler(http)),
+                connections::register,
+                pool);
         rollback.push(listener::close);
 
         ServerConfig.Checks checks = config.cluster().checks();
@@ -593,7 +593,7 @@ final class ServerStartup {
     }
 
     /** Waits for a step that needs a quorum. */
-    private static void awaitCluster(Node node, CompletableFuture<?> step) throws StartupException {
+    private void awaitCluster(Node node, CompletableFuture<?> step) throws StartupException {
         try {
             CompletableFuture.anyOf(step, node.stopped()).get();
         } catch (InterruptedException e) {
@@ -609,6 +609,9 @@ final class ServerStartup {
         if (node.stopped().isDone()) {
             Throwable reason = node.stopped().join();
             String message = String.valueOf(reason.getMessage());
+            if (reason instanceof MemberRemovedException && isKnownMember) {
+                throw new StartupException(message, reason);
+            }
             boolean membershipError = reason instanceof MemberRemovedException
                     || reason instanceof MemberLostException
                     || reason instanceof BootstrapException;

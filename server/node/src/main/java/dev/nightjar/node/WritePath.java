@@ -16,6 +16,7 @@ import dev.nightjar.node.proposal.ReadBarrier;
 import dev.nightjar.state.ApiError;
 import dev.nightjar.state.apply.CommandType;
 import dev.nightjar.state.apply.Result;
+import dev.nightjar.state.auth.Caller;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -108,6 +109,11 @@ public final class WritePath {
     /** Proposes a command of this member; calls back on the ticker. */
     public void submit(CommandType type, byte[] body, Consumer<Result> callback) {
         submit(observed(PendingWrite.of(type, body, ticker, callback)));
+    }
+
+    /** Like {@link #submit(CommandType, byte[], Consumer)}, with the permissions of a user. */
+    public void submit(CommandType type, byte[] body, Caller caller, Consumer<Result> callback) {
+        submit(observed(PendingWrite.of(type, body, ticker, callback).withCaller(caller)));
     }
 
     /** Proposes a command that is appended in the given term or not at all; calls back on the ticker. */

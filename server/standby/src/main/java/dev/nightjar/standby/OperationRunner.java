@@ -7,7 +7,6 @@ package dev.nightjar.standby;
 import dev.nightjar.base.ThreadTracker;
 import dev.nightjar.clientcore.Rpc;
 import dev.nightjar.fs.FileErrors;
-import dev.nightjar.mvcc.stamp.RevisionClock;
 import dev.nightjar.proto.internal.ForcedPromotion;
 import dev.nightjar.proto.internal.StandbyCommand;
 import dev.nightjar.proto.internal.StandbyState;
@@ -179,9 +178,7 @@ final class OperationRunner implements AutoCloseable {
 
     private void force(StandbyState.Builder next) {
         long highest = Math.max(log.revision(), next.getStatus().getSourceRevision());
-        long revision = Math.max(
-                highest + FORCED_REVISION_MARGIN,
-                RevisionClock.INITIAL.including(highest, cluster.millis()).next(cluster.millis()));
+        long revision = highest + FORCED_REVISION_MARGIN;
         log.commit(StandbyCommand.newBuilder()
                 .setForce(ForcedPromotion.newBuilder().setState(next).setRevision(revision)));
     }

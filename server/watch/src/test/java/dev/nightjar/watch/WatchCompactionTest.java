@@ -45,15 +45,15 @@ class WatchCompactionTest {
         script.check("""
                 > put a 2
                 > compact 2
-                > s create a start=100000003
+                > s create a start=1000003
                 s 0 created @2
                 """);
         script.store().markRaised();
         script.check("""
-                > s create a start=100000003
+                > s create a start=1000003
                 s 1 created @2
                 s 1 canceled @0 compact_revision 2
-                > s create a start=100000002
+                > s create a start=1000002
                 s 2 created @2
                 > s create a start=9223372036854775807
                 s 3 created @2

@@ -111,6 +111,12 @@ public final class RaftFiles {
         }
     }
 
+    /** Returns a member's current term, or 0 if it has none. Modifies nothing. */
+    public static long readTerm(Path snapshotDirectory) throws IOException {
+        return VoteStorage.open(new ReadOnlyFileSystem(FileSystem.real()), snapshotDirectory, false, () -> 0)
+                .getTerm();
+    }
+
     /** Raises a member's current term, unless it is at least {@code minTerm}. */
     public static void raiseTerm(ConsensusConfig config, long minTerm) throws IOException {
         VoteStorage vote = openVote(config);
@@ -179,7 +185,9 @@ public final class RaftFiles {
         List<RaftLogCheck.Repair> repairs = new ArrayList<>();
         try (RaftLog log = RaftLog.check(logDirectory, repairs::add)) {
             vote.check(log);
-            return new RaftLogCheck(log.firstIndex(), log.lastIndex(), List.copyOf(repairs));
+            LogRecord last = log.read(log.lastIndex());
+            return new RaftLogCheck(
+                    log.firstIndex(), log.lastIndex(), last == null ? 0 : last.term(), List.copyOf(repairs));
         }
     }
 }

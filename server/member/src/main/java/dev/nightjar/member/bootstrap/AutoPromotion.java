@@ -61,7 +61,7 @@ public final class AutoPromotion {
      * @param publish replicates this member's name and client URLs
      */
     public CompletableFuture<Void> run(Supplier<CompletableFuture<Void>> publish) {
-        int minVoters = config.forceNew() ? 1 : MIN_VOTERS;
+        int minVoters = !config.force().isEmpty() ? 1 : MIN_VOTERS;
         if (isFirstMember(raft.identity().memberId().value())) {
             return awaitVoters(Math.min(minVoters, config.initial().members().size()))
                     .thenCompose(_ -> publish.get());
@@ -125,8 +125,7 @@ public final class AutoPromotion {
                 return;
             }
             try {
-                if (!raft.hasLeader()
-                        && client.findQuorumWithout(raft.identity().memberId()) != null) {
+                if (!raft.hasLeader() && client.isExcluded(raft.identity().memberId())) {
                     stop.accept(new BootstrapException(
                             "the cluster continues without this member; restart it to join again"));
                     return;

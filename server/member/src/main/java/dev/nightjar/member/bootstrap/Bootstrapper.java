@@ -107,7 +107,7 @@ public final class Bootstrapper {
             return switch (config.cluster().state()) {
                 case NEW -> createCluster(config, initialCluster);
                 case EXISTING -> joinCluster(config, initialCluster);
-                case AUTO -> throw new IllegalStateException("an empty member is resolved by AutoBootstrap");
+                case AUTO -> throw new IllegalStateException("an empty member is resolved by MemberStart");
             };
         } catch (ConfigException | UnusableFilesException e) {
             throw new BootstrapException(String.valueOf(e.getMessage()), e);

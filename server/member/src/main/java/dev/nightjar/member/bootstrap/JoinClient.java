@@ -9,7 +9,13 @@ import dev.nightjar.config.ConfigException;
 import dev.nightjar.config.ServerConfig;
 import dev.nightjar.config.ServerUrl;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.member.bootstrap.PeerState.Joining;
+import dev.nightjar.member.bootstrap.PeerState.NoQuorum;
+import dev.nightjar.member.bootstrap.PeerState.Other;
+import dev.nightjar.member.bootstrap.PeerState.Quorum;
+import dev.nightjar.member.bootstrap.PeerState.Silent;
 import dev.nightjar.member.tls.TlsEndpoint;
+import dev.nightjar.node.datadir.Volume;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.outbound.SimpleHttpClient;
@@ -28,6 +34,8 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.stream.Stream;
+import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /** Sends the requests of the {@link JoinProtocol}. All methods block. Thread-safe. */
@@ -44,49 +52,29 @@ public final class JoinClient {
     @GuardedBy("this")
     private @Nullable TlsEndpoint tls;
 
-    /** What a probe has found at a peer URL. */
-    sealed interface PeerState {}
-
-    record Empty(String fingerprint, String nonce) implements PeerState {}
-
-    record Quorum(MembersClient.Cluster cluster, List<ServerUrl> leaderUrls, boolean hasRemovedSender)
-            implements PeerState {}
-
-    /** @param reason continues a sentence that starts with the member's name */
-    record Unavailable(String reason) implements PeerState {}
-
     public JoinClient(ServerConfig config, EventLoops loops) {
         this.config = config;
         this.http = new SimpleHttpClient(loops, loops::runBlocking, MembersClient.MAX_RESPONSE_BYTES);
     }
 
-    /** Probes the other members of {@code --initial-cluster}. */
-    Map<ServerUrl, PeerState> probePeers() throws BootstrapException, InterruptedException {
-        return probe(peerUrls());
-    }
-
-    private List<ServerUrl> peerUrls() {
-        return config.cluster().initial().peerUrlsExcept(config.member().name());
-    }
-
-    /** Probes all URLs at once, until one reports a quorum. Those that have not responded are left out. */
-    Map<ServerUrl, PeerState> probe(List<ServerUrl> urls) throws BootstrapException, InterruptedException {
-        return probe(urls, "");
-    }
-
-    private Map<ServerUrl, PeerState> probe(List<ServerUrl> urls, String sender)
+    /**
+     * Probes all URLs at once, until one reports a quorum.
+     *
+     * @param self null if this member has no ID yet
+     */
+    Map<ServerUrl, PeerState> probe(List<ServerUrl> urls, @Nullable MemberId self)
             throws BootstrapException, InterruptedException {
         Map<ServerUrl, PeerState> states = new ConcurrentHashMap<>();
         List<CompletableFuture<Response>> requests = new ArrayList<>();
         Semaphore responses = new Semaphore(0);
         try {
             for (ServerUrl url : urls) {
-                CompletableFuture<Response> request = send(HttpMethod.GET, url, JoinProtocol.PROBE + sender);
+                CompletableFuture<Response> request =
+                        send(HttpMethod.GET, url, JoinProtocol.PROBE + Objects.toString(self, ""));
+                states.put(url, Silent.TIMEOUT);
                 requests.add(request);
                 var _ = request.whenComplete((response, failure) -> {
-                    PeerState state = failure == null
-                            ? parse(url, response)
-                            : new Unavailable("is unreachable: " + describe(failure));
+                    PeerState state = failure == null ? parse(url, response) : classify(failure);
                     states.put(url, state);
                     responses.release(state instanceof Quorum ? urls.size() : 1);
                 });
@@ -98,51 +86,51 @@ public final class JoinClient {
         }
     }
 
+    /** A process that fails the TLS handshake is alive. */
+    private static PeerState classify(Throwable failure) {
+        String reason = "is unreachable: " + describe(failure);
+        boolean responded =
+                Stream.iterate(failure, Objects::nonNull, Throwable::getCause).anyMatch(SSLException.class::isInstance);
+        return responded ? new Other(reason) : new Silent(reason);
+    }
+
     private static PeerState parse(ServerUrl url, Response response) {
-        String fingerprint = response.headers().get(JoinProtocol.EMPTY);
-        if (fingerprint != null) {
-            return new Empty(fingerprint, response.headers().get(JoinProtocol.NONCE, ""));
-        }
         try {
+            if (response.headers().contains(JoinProtocol.EMPTY)) {
+                return JoinProtocol.decodeEmpty(response.headers());
+            }
+            Volume.Position applied = JoinProtocol.decodeApplied(response.headers());
+            if (response.headers().contains(JoinProtocol.APPLIED) && applied.index() == 0) {
+                return new Joining();
+            }
             MembersClient.Cluster cluster = MembersClient.parseCluster(response);
             if (!cluster.isNightjar()) {
-                return new Unavailable("runs etcd");
+                return new Other("runs etcd");
             }
             cluster.requireSameProtocol();
-            // A stale DNS record can lead to a member of another cluster.
-            if (cluster.members().stream()
-                    .noneMatch(member -> member.getPeerURLsList().contains(url.toString()))) {
-                return new Unavailable("belongs to a cluster in which no member has the peer URL " + url);
-            }
+            boolean removed = Boolean.parseBoolean(response.headers().get(JoinProtocol.REMOVED));
             for (Member member : cluster.members()) {
                 if (Long.toHexString(member.getID()).equals(response.headers().get(JoinProtocol.LEADER))) {
-                    return new Quorum(
-                            cluster,
-                            ServerUrl.parseAll(member.getPeerURLsList()),
-                            Boolean.parseBoolean(response.headers().get(JoinProtocol.REMOVED)));
+                    // A stale DNS record can lead to a member of another cluster.
+                    return cluster.members().stream()
+                                    .anyMatch(any -> any.getPeerURLsList().contains(url.toString()))
+                            ? new Quorum(cluster, ServerUrl.parseAll(member.getPeerURLsList()), applied, removed)
+                            : new Other("belongs to a cluster in which no member has the peer URL " + url);
                 }
             }
-            return new Unavailable("has data but no quorum");
+            return new NoQuorum(cluster, applied, removed);
         } catch (BootstrapException e) {
-            return new Unavailable("has an " + e.getMessage());
+            return new Other("has an " + e.getMessage());
         } catch (ConfigException | RuntimeException e) {
-            return new Unavailable("has sent no member list: " + describe(e));
+            return new Other("has sent no member list: " + describe(e));
         }
     }
 
-    static @Nullable Quorum findQuorum(Map<ServerUrl, PeerState> states) {
-        return states.values().stream()
-                .filter(Quorum.class::isInstance)
-                .map(Quorum.class::cast)
-                .findAny()
-                .orElse(null);
-    }
-
-    /** Returns a quorum of the peers that does not have this member, or null if they report none. */
-    @Nullable
-    Quorum findQuorumWithout(MemberId self) throws BootstrapException, InterruptedException {
-        Quorum quorum = findQuorum(probe(peerUrls(), self.toString()));
-        return quorum == null || quorum.cluster.contains(self) ? null : quorum;
+    /** Returns whether the other members of {@code --initial-cluster} have a quorum that does not have this member. */
+    boolean isExcluded(MemberId self) throws BootstrapException, InterruptedException {
+        return probe(config.cluster().initial().peerUrlsExcept(config.member().name()), self).values().stream()
+                .anyMatch(state ->
+                        state instanceof Quorum quorum && !quorum.cluster().contains(self));
     }
 
     /**
@@ -153,7 +141,7 @@ public final class JoinClient {
     MemberId join(Quorum quorum, JoinProtocol.Request request)
             throws IOException, BootstrapException, InterruptedException {
         Exception failure = new IOException("it has no peer URL");
-        for (ServerUrl url : quorum.leaderUrls) {
+        for (ServerUrl url : quorum.leaderUrls()) {
             CompletableFuture<Response> sent = send(HttpMethod.POST, url, request.encode());
             try {
                 Response response = sent.get(JOIN_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);

@@ -10,6 +10,7 @@ import dev.nightjar.config.ServerUrl;
 import dev.nightjar.config.TlsConfig;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.member.bootstrap.JoinProtocol.Request;
+import dev.nightjar.mvcc.storage.FrameInfo;
 import dev.nightjar.node.ClusterAdmin;
 import dev.nightjar.node.RaftStatus;
 import dev.nightjar.node.proposal.ReadBarrier;
@@ -20,10 +21,12 @@ import dev.nightjar.state.apply.Registries;
 import dev.nightjar.wire.HttpExchange;
 import dev.nightjar.wire.HttpHandler;
 import java.util.Map;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -44,6 +47,7 @@ public final class JoinHandler {
     private final ServerConfig config;
     private final RaftStatus raft;
     private final Registries registries;
+    private final Supplier<FrameInfo> applied;
     private final ReadBarrier barrier;
     private final ClusterAdmin cluster;
     private final JoinClient client;
@@ -55,6 +59,7 @@ public final class JoinHandler {
             ServerConfig config,
             RaftStatus raft,
             Registries registries,
+            Supplier<FrameInfo> applied,
             ReadBarrier barrier,
             ClusterAdmin cluster,
             JoinClient client,
@@ -62,6 +67,7 @@ public final class JoinHandler {
         this.config = config;
         this.raft = raft;
         this.registries = registries;
+        this.applied = applied;
         this.barrier = barrier;
         this.cluster = cluster;
         this.client = client;
@@ -73,7 +79,7 @@ public final class JoinHandler {
         return exchange -> {
             if (exchange.method().equals("POST") && exchange.path().equals(JoinProtocol.JOIN)) {
                 serveJoin(exchange);
-            } else if (exchange.target().startsWith(JoinProtocol.PROBE) && raft.hasLeader() && probes.tryAcquire()) {
+            } else if (exchange.target().startsWith(JoinProtocol.PROBE)) {
                 serveProbe(exchange, next);
             } else {
                 next.handle(exchange);
@@ -82,19 +88,28 @@ public final class JoinHandler {
     }
 
     private void serveProbe(HttpExchange exchange, HttpHandler members) {
+        if (!raft.hasLeader() || !probes.tryAcquire()) {
+            respondToProbe(exchange, members);
+            return;
+        }
         barrier.await(Runnable::run, JoinClient.PROBE_TIMEOUT, error -> {
             probes.release();
             MemberId leader = raft.status().leader();
             if (error == null && leader != null) {
                 exchange.setResponseHeader(JoinProtocol.LEADER, leader.toString());
-                String sender = exchange.target().substring(JoinProtocol.PROBE.length());
-                boolean removed = registries.members().removed().keySet().stream()
-                        .map(Long::toHexString)
-                        .anyMatch(sender::equals);
-                exchange.setResponseHeader(JoinProtocol.REMOVED, Boolean.toString(removed));
             }
-            members.handle(exchange);
+            respondToProbe(exchange, members);
         });
+    }
+
+    private void respondToProbe(HttpExchange exchange, HttpHandler members) {
+        String sender = exchange.target().substring(JoinProtocol.PROBE.length());
+        boolean removed = registries.members().removed().keySet().stream()
+                .map(Long::toHexString)
+                .anyMatch(sender::equals);
+        exchange.setResponseHeader(JoinProtocol.REMOVED, Boolean.toString(removed));
+        exchange.setResponseHeader(JoinProtocol.APPLIED, JoinProtocol.encodeApplied(applied.get()));
+        members.handle(exchange);
     }
 
     private void serveJoin(HttpExchange exchange) {
@@ -161,7 +176,7 @@ public final class JoinHandler {
         require(current.join() && raft.status().isLeader(), ApiError.NOT_LEADER.text());
         authorize(certified);
 
-        Map<ServerUrl, JoinClient.PeerState> states = client.probe(request.urls());
+        Map<ServerUrl, PeerState> states = client.probe(request.urls(), null);
         Member old = findOldEntry(request); // after the probe, during which the old member may reconnect
         requireSenderAtItsUrls(request, states);
         if (old != null) {
@@ -208,15 +223,15 @@ public final class JoinHandler {
         return old;
     }
 
-    private static void requireSenderAtItsUrls(Request request, Map<ServerUrl, JoinClient.PeerState> states)
+    private static void requireSenderAtItsUrls(Request request, Map<ServerUrl, PeerState> states)
             throws BootstrapException {
         for (ServerUrl url : request.urls()) {
-            switch (states.get(url)) {
-                case JoinClient.Empty empty when empty.nonce().equals(request.nonce()) -> {}
-                case JoinClient.Unavailable(String reason) ->
-                    throw new BootstrapException("seen from there, " + url + " " + reason);
-                case null -> throw new BootstrapException("it gets no response from " + url);
-                default -> throw new BootstrapException("it finds another process at " + url);
+            switch (Objects.requireNonNull(states.get(url))) {
+                case PeerState.Empty empty when empty.nonce().equals(request.nonce()) -> {}
+                case PeerState.Empty _, PeerState.Quorum _ ->
+                    throw new BootstrapException("it finds another process at " + url);
+                case PeerState other ->
+                    throw new BootstrapException("seen from there, " + url + " " + other.describe());
             }
         }
     }

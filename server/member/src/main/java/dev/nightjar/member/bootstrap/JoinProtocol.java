@@ -9,9 +9,14 @@ import dev.nightjar.config.InitialCluster;
 import dev.nightjar.config.MemberIds;
 import dev.nightjar.config.ServerUrl;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.mvcc.storage.FrameInfo;
+import dev.nightjar.node.datadir.Volume;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.wire.HttpExchange;
+import io.netty.handler.codec.http.HttpHeaders;
 import io.netty.handler.codec.http.QueryStringEncoder;
+import java.net.URLDecoder;
+import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.util.Collections;
 import java.util.List;
@@ -24,8 +29,8 @@ import java.util.function.UnaryOperator;
  * <pre>
  *   GET /members?probe=SENDER_ID (empty if it has none)
  *     200, members, LEADER    a member with a quorum; the list is current, and so is REMOVED
- *     200, members            a member without a quorum, etcd, or Nightjar 0.3.0
- *     503, EMPTY, NONCE       an empty member
+ *     200, members, APPLIED   a member without a quorum; etcd and releases before 0.5.0 send no position
+ *     503, EMPTY, NONCE       an empty member, with OTHER_DATA and REMOVED_DATA if its volume has such
  *   POST /join?name=&amp;url=&amp;replica=&amp;token=&amp;cluster=&amp;nonce=
  *     200, new member ID      the leader has added the sender as a learner
  *     other, reason           the sender tries again
@@ -47,7 +52,38 @@ final class JoinProtocol {
     /** Identifies the process of an empty member. */
     static final String NONCE = "X-Nightjar-Nonce";
 
+    /** The term, index and revision that a member has applied, separated by spaces. */
+    static final String APPLIED = "X-Nightjar-Applied";
+
+    private static final String OTHER_DATA = "X-Nightjar-Other-Data";
+    private static final String REMOVED_DATA = "X-Nightjar-Removed-Data";
+
     private JoinProtocol() {}
+
+    static Map<String, String> encodeEmpty(PeerState.Empty empty) {
+        return Map.of(
+                EMPTY, empty.fingerprint(),
+                NONCE, empty.nonce(),
+                OTHER_DATA, URLEncoder.encode(empty.otherData(), StandardCharsets.UTF_8),
+                REMOVED_DATA, URLEncoder.encode(empty.removedData(), StandardCharsets.UTF_8));
+    }
+
+    static PeerState.Empty decodeEmpty(HttpHeaders headers) {
+        return new PeerState.Empty(
+                headers.get(EMPTY, ""),
+                headers.get(NONCE, ""),
+                URLDecoder.decode(headers.get(OTHER_DATA, ""), StandardCharsets.UTF_8),
+                URLDecoder.decode(headers.get(REMOVED_DATA, ""), StandardCharsets.UTF_8));
+    }
+
+    static String encodeApplied(FrameInfo applied) {
+        return applied.appliedTerm() + " " + applied.appliedIndex() + " " + applied.revision();
+    }
+
+    static Volume.Position decodeApplied(HttpHeaders headers) {
+        String[] numbers = headers.get(APPLIED, "0 0 0").split(" ", -1);
+        return new Volume.Position(Long.parseLong(numbers[0]), Long.parseLong(numbers[1]), Long.parseLong(numbers[2]));
+    }
 
     /** Digests a member's name and flags. Members that disagree on them could each bootstrap a cluster. */
     static String fingerprint(InitialCluster cluster, String name) {

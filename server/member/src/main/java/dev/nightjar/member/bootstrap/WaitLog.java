@@ -21,6 +21,10 @@ final class WaitLog {
         this.message = message;
     }
 
+    String lastReason() {
+        return lastReason;
+    }
+
     void report(String reason) {
         if (!reason.equals(lastReason) || System.nanoTime() - lastNanos > REPEAT_NANOS) {
             LOG.atWarn().addKeyValue("reason", reason).log(message);

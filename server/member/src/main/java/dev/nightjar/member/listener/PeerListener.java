@@ -25,6 +25,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -69,22 +70,20 @@ public final class PeerListener implements AutoCloseable {
     /**
      * Binds the peer URLs. On failure no socket is left open.
      *
-     * @param connections null to serve only HTTP
+     * @param methods adds the gRPC methods
      */
     public static PeerListener open(
             ServerConfig config,
             EventLoops loops,
             HttpHandler handler,
-            @Nullable PeerConnections connections,
+            Consumer<WireServer.Builder> methods,
             ResourcePool pool)
             throws ConfigException, ListenException {
         List<ServerUrl> urls = config.peer().listenUrls();
         try {
             WireServer.Builder builder =
                     WireServer.builder(loops).pool(pool).http(handler).reusePort(config.reusePort());
-            if (connections != null) {
-                var _ = connections.register(builder);
-            }
+            methods.accept(builder);
             ListenUrls.toAddresses(urls).forEach(builder::listen);
             ServerUrl secure = ServerUrl.firstSecure(urls);
             if (secure != null) {

@@ -35,7 +35,8 @@ import java.util.stream.Collectors;
 public final class NodeMetrics {
     private NodeMetrics() {}
 
-    public static void bindRaft(Metrics metrics, RaftStatus raft, Proposer proposer, ReadBarrier barrier) {
+    public static void bindRaft(
+            Metrics metrics, RaftStatus raft, StoreReader store, Proposer proposer, ReadBarrier barrier) {
         metrics.hasLeader.bind(() -> raft.hasLeader() ? 1 : 0);
         metrics.isLeader.bind(() -> raft.status().isLeader() ? 1 : 0);
         metrics.isLearner.bind(() -> raft.isLearner() ? 1 : 0);
@@ -45,8 +46,9 @@ public final class NodeMetrics {
             return fault != null && fault.stalled() ? 1 : 0;
         });
         metrics.leaderChangesSeen.bind(raft::leaderChanges);
-        metrics.proposalsCommitted.bind(() -> raft.status().committedIndex());
-        metrics.proposalsApplied.bind(() -> raft.status().appliedIndex());
+        metrics.proposalsCommitted.bind(() -> Math.max(raft.status().committedIndex(), store.appliedIndex()));
+        // After a restart, JRaft's index is behind the store's until there is a leader.
+        metrics.proposalsApplied.bind(() -> Math.max(raft.status().appliedIndex(), store.appliedIndex()));
         metrics.proposalsPending.bind(proposer::pendingWrites);
         metrics.slowReadIndexes.bind(barrier::timeoutCount);
         metrics.readIndexesFailed.bind(barrier::retryCount);

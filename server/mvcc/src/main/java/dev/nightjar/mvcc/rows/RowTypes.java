@@ -21,9 +21,13 @@ public final class RowTypes {
     public static final int EPOCH = 14;
     public static final int TIME_JUMP = 15;
     public static final int INITIAL_DIGEST = 16;
+
+    /** Only release 0.4.0 writes it. */
     public static final int PENDING_RAISE = 17;
+
     public static final int STANDBY = 18;
     public static final int STAGED_FILE = 19;
+    public static final int PENDING_BUMP = 20;
 
     private RowTypes() {}
 }

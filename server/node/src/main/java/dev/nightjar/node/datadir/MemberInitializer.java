@@ -210,8 +210,8 @@ public final class MemberInitializer {
                     backup.writeMetadata(state);
                 }
                 members.forEach(state::addMember);
-                if (start.deferredRaise() != null) {
-                    InitialState.deferRaise(store, start.deferredRaise());
+                if (start.deferredBump() != null) {
+                    InitialState.deferBump(store, start.deferredBump());
                 }
                 state.commit();
                 if (members.size() > 1) {
@@ -316,7 +316,21 @@ public final class MemberInitializer {
         }
     }
 
-    private static boolean isLinkOrMount(Path directory) throws IOException {
+    /** Empties a member that has joined a cluster, but has received none of its data. */
+    public static void discard(Path dataDir, @Nullable Path logDirectory) throws UnusableFilesException {
+        Path root = dataDir.resolve(DataDirectory.MEMBER);
+        try (LockFile _ = DataDirectory.lock(root)) {
+            // With the marker, the next start finishes an interrupted deletion.
+            FileSystem.real().writeAtomically(root.resolve(DataDirectory.BOOTSTRAP_MARKER), "");
+            Files.delete(root.resolve(DataDirectory.FORMAT_FILE));
+            Files.deleteIfExists(root.resolve(DataDirectory.RESERVE));
+        } catch (IOException e) {
+            throw UnusableFilesException.of(dataDir, e);
+        }
+        prepareEmpty(dataDir, logDirectory);
+    }
+
+    static boolean isLinkOrMount(Path directory) throws IOException {
         return Files.isSymbolicLink(directory)
                 || (Files.exists(directory)
                         && !Files.getFileStore(directory).equals(Files.getFileStore(directory.resolveSibling(""))));

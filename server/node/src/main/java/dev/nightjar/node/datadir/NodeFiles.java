@@ -254,7 +254,9 @@ public final class NodeFiles implements AutoCloseable {
         if (registry.removed().containsKey(self.value()) && !membership.isRequired(self)) {
             MemberRemovedException removed = new MemberRemovedException();
             throw new UnusableFilesException(
-                    removed.getMessage() + ": its files in " + directory.store() + " can no longer be used", removed);
+                    removed.getMessage() + ": its files in " + directory.store()
+                            + " can no longer be used; empty the directory to let it join again",
+                    removed);
         }
     }
 

@@ -5,9 +5,11 @@
 package dev.nightjar.node.datadir;
 
 import dev.nightjar.backup.Catalog;
-import dev.nightjar.backup.Upload;
 import dev.nightjar.consensus.jraft.RaftFiles.Origin;
-import dev.nightjar.mvcc.stamp.RevisionClock;
+import dev.nightjar.mvcc.stamp.RevisionBump;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,34 +20,41 @@ import org.jspecify.annotations.Nullable;
  *   new cluster                    1              1            1
  *   import of a stopped etcd       etcd's         etcd's       kept
  *   snapshot restore, by any tool  1              from clock   kept, or raised by --bump-revision
- *   backup restore, one member     from clock     from clock   from the clock at the first start
- *   backup restore, a cluster      1              from clock   from the first leader's clock
- *   restore at start               from clock     from clock   from clock
+ *   backup restore, one member     bumped         from clock   bumped at the first start
+ *   backup restore, a cluster      1              from clock   bumped at the first start
+ *   restore at start               bumped         from clock   bumped
  *   forced cluster                 continues      from clock   kept
  * </pre>
  *
- * <p>No procedure changes an ID: as in etcd, they come from the flags or from the existing directory. The peer
- * handshake rejects members with a different history or initial state. But clients such as Patroni take a
- * lower term under the same cluster ID for a stale member, and no file knows the last term of a lost cluster. Each
- * procedure that may lose changes therefore takes its term from the {@link RevisionClock}, and a restore does so again
- * at its first start.
+ * <p>{@link RevisionBump} decides how far a number is bumped. No procedure changes an ID: as in etcd, they come from the
+ * flags or from the existing directory. The peer handshake rejects members with a different history or initial state. But
+ * clients such as Patroni take a lower term under the same cluster ID for a stale member, and no file knows the last term
+ * of a lost cluster. Each procedure that may lose changes therefore takes its term from the clock, and a restore does so
+ * again at its first start. A term that is known to have existed overrules a wrong clock.
  *
  * @param origin the entry that stands for the initial state; the same on all members
  * @param minTerm the lower bound of this member's term; members need not agree on it
  * @param revision the revision that the source must be raised to, or 0
  * @param revisionBump the amount to add to the revision
- * @param deferredRaise the clock with which the first log entry raises the revision, if it does
+ * @param deferredBump the bump that the member proposes before it serves clients, if there is one
  */
 public record StartingPoint(
         Origin origin,
         long minTerm,
         long revision,
         long revisionBump,
-        @Nullable RevisionClock deferredRaise) {
+        @Nullable RevisionBump deferredBump) {
+
     static final StartingPoint NEW_CLUSTER = ofImport(Origin.FIRST);
 
-    /** Allows for one election per millisecond. */
-    private static final long REVISIONS_PER_TERM = 100;
+    /** From 2026 to 2059, two elections a second stay below 2^31. At other times the clock is taken to be wrong. */
+    private static final Instant FIRST_TIME = Instant.parse("2026-01-01T00:00:00Z");
+
+    private static final Instant END_TIME = Instant.parse("2060-01-01T00:00:00Z");
+    private static final long MILLIS_PER_TERM = 500;
+
+    /** Covers the elections of a lost cluster if the clock is behind its last known term by more than this. */
+    private static final long TERM_MARGIN = 100;
 
     /** Continues after the last entry of a member that has lost nothing. */
     static StartingPoint ofImport(Origin last) {
@@ -58,31 +67,36 @@ public record StartingPoint(
     }
 
     /**
-     * Begins with a state from an archive. The revision is raised at the first start, because the members must agree on
+     * Begins with a state from an archive. The revision is bumped at the first start, because the members must agree on
      * it, and because another restored store may serve until then.
      *
      * @param members the size of the new cluster
      */
-    public static StartingPoint ofBackup(Catalog archive, int members, long nowMillis) {
+    public static StartingPoint ofBackup(Catalog archive, int members, long nowMillis) throws IOException {
         StartingPoint sole = ofBackupNow(archive, nowMillis);
-        // The bump compacts the history, of which members that have read different bases have different parts.
-        RevisionClock clock = archive.clock(Upload::revision);
-        return members == 1
-                ? new StartingPoint(sole.origin, sole.minTerm, 0, 1, clock)
-                : new StartingPoint(Origin.FIRST, sole.minTerm, 0, 1, clock.rounded());
+        // The bump by 1 compacts the history, of which members that have read different bases have different parts.
+        return new StartingPoint(members == 1 ? sole.origin : Origin.FIRST, sole.minTerm, 0, 1, archive.revisionBump());
     }
 
-    /** Like {@link #ofBackup} for one member, but raises the revision at once: at start, or to write a snapshot. */
-    public static StartingPoint ofBackupNow(Catalog archive, long nowMillis) {
-        long revision = archive.clock(Upload::revision).next(nowMillis);
-        // The archive records no terms. But each stems from an earlier time or from an index, as this one does.
-        long index = archive.clock(upload -> Math.max(upload.to(), RevisionClock.at(upload.millis() - 1)))
-                .next(nowMillis);
-        return new StartingPoint(new Origin(index, Origin.FIRST.term()), index / REVISIONS_PER_TERM, revision, 0, null);
+    /** Like {@link #ofBackup} for one member, but bumps the revision at once: at start, or to write a snapshot. */
+    public static StartingPoint ofBackupNow(Catalog archive, long nowMillis) throws IOException {
+        RevisionBump bump = archive.revisionBump();
+        long revision = bump.next(nowMillis);
+        long index = Math.max(revision, archive.highestIndex() + bump.amount(nowMillis));
+        long term = termAfter(archive.highestTerm(), nowMillis);
+        return new StartingPoint(new Origin(index, Origin.FIRST.term()), term, revision, 0, null);
     }
 
     /** Returns the lower bound of the term after a restore or {@code --force-new-cluster}. */
     static long termAt(long nowMillis) {
-        return RevisionClock.at(nowMillis) / REVISIONS_PER_TERM;
+        Instant now = Instant.ofEpochMilli(nowMillis);
+        return now.isBefore(FIRST_TIME) || now.isAfter(END_TIME)
+                ? 0
+                : Duration.between(FIRST_TIME, now).toMillis() / MILLIS_PER_TERM;
+    }
+
+    static long termAfter(long known, long nowMillis) {
+        long term = termAt(nowMillis);
+        return term == 0 || known - term > TERM_MARGIN ? known + TERM_MARGIN : Math.max(term, known + 1);
     }
 }

@@ -5,17 +5,21 @@
 package dev.nightjar.node.peer;
 
 import dev.nightjar.base.Supervisor;
+import dev.nightjar.config.ServerUrl;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.outbound.StreamClient;
 import dev.nightjar.wire.server.WireServer;
+import io.grpc.Status;
 import io.netty.channel.EventLoop;
 import io.netty.handler.ssl.SslContext;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.EnumMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalLong;
@@ -157,6 +161,21 @@ public final class PeerConnections implements PeerNetwork {
                 defaults.streamQueueBytes()));
         services.forEach((channel, service) -> port.addMethod(PeerProtocol.methodName(channel), service));
         return port;
+    }
+
+    /**
+     * Lets a member without a cluster learn who dials it. Each call is rejected.
+     *
+     * @param callers receives the peer URLs that a caller advertises, on an event loop
+     */
+    public static void registerCallerLog(WireServer.Builder port, Consumer<List<ServerUrl>> callers) {
+        for (PeerChannel channel : PeerChannel.values()) {
+            port.addMethod(PeerProtocol.methodName(channel), (call, headers) -> {
+                callers.accept(PeerProtocol.readUrls(headers));
+                call.finish(Status.UNAVAILABLE.withDescription(PeerProtocol.MEMBER_STARTING));
+                return RawCall.Listener.NOOP;
+            });
+        }
     }
 
     /** Opens the missing control connections, and closes those of removed members. */

@@ -101,7 +101,7 @@ final class TestMember implements AutoCloseable {
 
     TestMember(Path directory, MinReadRate minReadRate, long quotaBytes) throws Exception {
         TokenProvider tokens = TokenProvider.create(
-                new ServerConfig.Auth("simple", Duration.ofMinutes(5), 4, null),
+                new ServerConfig.Auth("simple", Duration.ofMinutes(5), 4, null, false),
                 SecureRandom::new,
                 System::nanoTime,
                 InstantSource.system());

@@ -41,7 +41,7 @@ class JwtTokenProviderTest {
 
     private TokenProvider open(String flag) throws ConfigException {
         return TokenProvider.create(
-                new ServerConfig.Auth(flag, Duration.ofMinutes(5), 10, null),
+                new ServerConfig.Auth(flag, Duration.ofMinutes(5), 10, null, false),
                 SecureRandom::new,
                 clock::nanoTime,
                 clock);

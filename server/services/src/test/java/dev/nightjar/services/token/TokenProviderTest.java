@@ -26,7 +26,7 @@ class TokenProviderTest {
 
     private TokenProvider open(String flag) throws ConfigException {
         return TokenProvider.create(
-                new ServerConfig.Auth(flag, Duration.ofSeconds(2), 10, null),
+                new ServerConfig.Auth(flag, Duration.ofSeconds(2), 10, null, false),
                 SecureRandom::new,
                 clock::nanoTime,
                 clock);

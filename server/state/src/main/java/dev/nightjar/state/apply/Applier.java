@@ -194,9 +194,20 @@ public final class Applier {
 
     private void start(long nonce, long millis) {
         if (InitialState.start(store, nonce, millis)) {
-            compactingRevision = store.currentRevision();
-            store.compact(compactingRevision);
+            compactAll();
         }
+    }
+
+    private Result bumpRevision(long revision) {
+        if (InitialState.bump(store, revision)) {
+            compactAll();
+        }
+        return new Result.Ok(store.currentRevision());
+    }
+
+    private void compactAll() {
+        compactingRevision = store.currentRevision();
+        store.compact(compactingRevision);
     }
 
     /** Ends the batch and makes its changes readable. Watchers see them after the next {@link #wakeWatches}. */
@@ -283,6 +294,7 @@ public final class Applier {
             case MEMBER_CHANGE -> changeMembers(MemberChange.decode(body));
             case DOWNGRADE -> downgrade(parse(DowngradeRequest.parser(), body));
             case STANDBY -> okOrFailed(standby.apply(index, term, millis, parse(StandbyCommand.parser(), body)));
+            case REVISION_BUMP -> bumpRevision(ByteBuffer.wrap(body).getLong());
             case CLUSTER_VERSION -> {
                 registries.version().set(new String(body, StandardCharsets.US_ASCII));
                 yield new Result.Ok(store.currentRevision());
@@ -318,6 +330,7 @@ public final class Applier {
                     AUTH,
                     DOWNGRADE,
                     CLUSTER_VERSION,
+                    REVISION_BUMP,
                     STANDBY -> false;
         };
     }

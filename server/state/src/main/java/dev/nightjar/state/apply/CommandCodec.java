@@ -20,6 +20,7 @@ import dev.nightjar.state.ApiError;
 import dev.nightjar.state.ProtoParser;
 import dev.nightjar.state.apply.CommandCodec.Command;
 import dev.nightjar.state.auth.Caller;
+import dev.nightjar.state.snapshot.StoreRestore;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -276,6 +277,10 @@ public final class CommandCodec {
             case STANDBY -> {
                 StandbyCommand command = ProtoParser.parse(StandbyCommand.parser(), body);
                 yield requireValid(command, command.hasBegin() ? null : ApiError.NOT_LEADER);
+            }
+            case REVISION_BUMP -> {
+                long revision = ByteBuffer.wrap(body).getLong();
+                yield requireValid(revision, revision > StoreRestore.MAX_REVISION ? ApiError.FUTURE_REVISION : null);
             }
             case CLUSTER_VERSION, LEASE_EXPIRE, LEASE_RENEW, LEASE_CLOCK ->
                 throw new IllegalArgumentException("only the leader proposes it");

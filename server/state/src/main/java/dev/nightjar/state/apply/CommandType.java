@@ -40,7 +40,9 @@ public enum CommandType {
     /** Body: the text of a {@link dev.nightjar.state.cluster.ClusterVersion.MinorVersion} that all members support. */
     CLUSTER_VERSION(15, "ClusterVersionSet"),
     /** Body: StandbyCommand. */
-    STANDBY(16, "Standby");
+    STANDBY(16, "Standby"),
+    /** Body: the revision (8 bytes) at which a restored store continues; see {@link InitialState#deferBump}. */
+    REVISION_BUMP(17, "RevisionBump");
 
     private static final CommandType[] VALUES = values();
 

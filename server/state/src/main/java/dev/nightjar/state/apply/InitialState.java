@@ -10,13 +10,14 @@ import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.mvcc.StoreWriter;
 import dev.nightjar.mvcc.rows.Row;
 import dev.nightjar.mvcc.rows.RowTypes;
-import dev.nightjar.mvcc.stamp.RevisionClock;
+import dev.nightjar.mvcc.stamp.RevisionBump;
 import java.nio.ByteBuffer;
 import java.util.Iterator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a store records about the state with which its cluster began. Each initial member writes that state on its own,
- * and Raft assumes without checking that they all have the same. Apply thread only, except for {@link #digest}.
+ * and Raft assumes without checking that they all have the same. Apply thread only, except for the methods that take a {@link StoreReader}.
  */
 public final class InitialState {
     private static final byte[] ID = {};
@@ -31,7 +32,9 @@ public final class InitialState {
         // A sum, because leases have no order. The cluster ID covers the members, and times are only labels.
         for (Iterator<Row> rows = store.rows(); rows.hasNext(); ) {
             Row row = rows.next();
-            if (row.type() != RowTypes.MEMBER && row.type() != RowTypes.TIME_JUMP) {
+            if (row.type() != RowTypes.MEMBER
+                    && row.type() != RowTypes.TIME_JUMP
+                    && row.type() != RowTypes.PENDING_BUMP) {
                 sum += HistoryDigest.addRow(1, row.type(), row.id(), row.body(), Integer.MAX_VALUE);
             }
         }
@@ -47,20 +50,49 @@ public final class InitialState {
         return row == null ? HistoryDigest.NONE : ByteBuffer.wrap(row).getInt();
     }
 
-    /** Leaves it to {@link #start} to raise the revision, because members cannot agree on a time before they have a log. */
-    public static void deferRaise(StoreWriter store, RevisionClock clock) {
-        ByteBuffer body = ByteBuffer.allocate(2 * Long.BYTES)
-                .putLong(clock.offset())
-                .putLong(Math.max(clock.highest(), store.currentRevision()));
-        store.putRow(RowTypes.PENDING_RAISE, ID, body.array());
+    /**
+     * Leaves the bump of the revision to a log entry. Members cannot agree on it before they have a log, because each has
+     * read the backup at another time. For the same reason, this row may differ between them.
+     */
+    public static void deferBump(StoreWriter store, RevisionBump bump) {
+        ByteBuffer body = ByteBuffer.allocate(4 * Long.BYTES)
+                .putLong(bump.highest())
+                .putLong(bump.millis())
+                .putLong(bump.peakPerHour())
+                .putLong(bump.averagePerHour());
+        store.putRow(RowTypes.PENDING_BUMP, ID, body.array());
+    }
+
+    /** Returns the deferred bump, or null if there is none. The member must propose it before it serves clients. */
+    public static @Nullable RevisionBump pendingBump(StoreReader store) {
+        byte[] row = store.row(RowTypes.PENDING_BUMP, ID);
+        if (row == null) {
+            return null;
+        }
+        ByteBuffer body = ByteBuffer.wrap(row);
+        return new RevisionBump(body.getLong(), body.getLong(), body.getLong(), body.getLong());
     }
 
     /**
-     * Starts the {@link HistoryDigest} at a log entry, and carries out a deferred raise.
+     * Carries out the deferred bump, unless another member's proposal has done that.
+     *
+     * @return whether the revision was raised; the caller must then compact the earlier ones
+     */
+    static boolean bump(StoreWriter store, long revision) {
+        if (store.row(RowTypes.PENDING_BUMP, ID) == null) {
+            return false;
+        }
+        store.removeRow(RowTypes.PENDING_BUMP, ID);
+        store.raise(Math.max(revision, store.currentRevision() + 1));
+        return true;
+    }
+
+    /**
+     * Starts the {@link HistoryDigest} at a log entry.
      *
      * @param nonce the random number of that entry
      * @param millis its time
-     * @return whether the revision was raised; the caller must then compact the earlier ones
+     * @return whether the revision was raised, as in a store that release 0.4.0 has restored
      */
     static boolean start(StoreWriter store, long nonce, long millis) {
         store.setDigest(HistoryDigest.of(Long.hashCode(nonce)));
@@ -68,10 +100,19 @@ public final class InitialState {
         if (pending == null) {
             return false;
         }
-        ByteBuffer clock = ByteBuffer.wrap(pending);
-        long revision = new RevisionClock(clock.getLong(), clock.getLong()).next(millis);
         store.removeRow(RowTypes.PENDING_RAISE, ID);
-        store.raise(revision);
+        store.raise(legacyRevision(ByteBuffer.wrap(pending), millis));
         return true;
+    }
+
+    /** A replay of the log must reach the revision that release 0.4.0 has derived from the time of the entry. */
+    private static long legacyRevision(ByteBuffer row, long millis) {
+        long offset = row.getLong();
+        long highest = row.getLong();
+        if (millis <= 1_767_225_600_000L || millis > 2_840_140_800_000L) {
+            return highest - highest % 1_000_000_000 + 2_000_000_000;
+        }
+        long revision = (millis - 1_767_225_600_000L) * 100 + offset;
+        return revision > highest ? revision : highest + 10_000_000;
     }
 }

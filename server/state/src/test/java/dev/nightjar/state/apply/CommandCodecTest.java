@@ -66,6 +66,7 @@ class CommandCodecTest {
                 StandbyCommand.newBuilder().setBegin("http://etcd:2379").build().toByteArray();
             case AUTH -> AuthChange.LOGIN.encode(new Login("", "user").encode());
             case MEMBER_CHANGE -> new MemberChange(MemberChange.Kind.ADD, Member.getDefaultInstance(), 1).encode();
+            case REVISION_BUMP -> new byte[Long.BYTES];
             case CLUSTER_VERSION, LEASE_EXPIRE, LEASE_RENEW, LEASE_CLOCK ->
                 throw new AssertionError("it is never forwarded");
         };

@@ -9,15 +9,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import dev.nightjar.fs.FileSystem;
 import dev.nightjar.mvcc.HistoryDigest;
-import dev.nightjar.mvcc.stamp.RevisionClock;
+import dev.nightjar.mvcc.rows.RowTypes;
+import dev.nightjar.mvcc.stamp.RevisionBump;
 import dev.nightjar.proto.etcdserverpb.PutRequest;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests what the first entry of this release does to a store, and that the store keeps it. */
 final class HistoryStartTest {
@@ -68,17 +70,35 @@ final class HistoryStartTest {
         }
     }
 
-    @ParameterizedTest
-    @ValueSource(booleans = {true, false})
-    void deferred_raise_happens_once_whatever_the_clock_says(boolean rightClock) throws IOException {
-        long raised = rightClock ? RevisionClock.at(NOW) : 2_000_000_000;
+    @Test
+    void deferred_bump_takes_the_first_proposal_of_any_member() throws IOException {
+        RevisionBump bump = new RevisionBump(1, NOW, 2, 3);
         try (TestStateMachine machine = open("member")) {
-            InitialState.deferRaise(machine.store, RevisionClock.INITIAL);
+            InitialState.deferBump(machine.store, bump);
             machine.commit();
-            put(machine, FORMAT, rightClock ? NOW : 1);
+            assertThat(InitialState.pendingBump(machine.store)).isEqualTo(bump);
+
+            for (long revision : new long[] {5000, 6000}) {
+                byte[] body = ByteBuffer.allocate(Long.BYTES).putLong(revision).array();
+                machine.applyTimed(FORMAT, NOW, CommandType.REVISION_BUMP, body);
+                put(machine, FORMAT, NOW);
+            }
             machine.commit();
+
+            assertThat(InitialState.pendingBump(machine.store)).isNull();
+            assertThat(machine.store.compactedRevision()).isEqualTo(5000);
+            assertThat(machine.store.publishedRevision()).isEqualTo(5002);
         }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1798761600000, 3153600000000", "1, 2000000000"})
+    void store_that_release_0_4_0_has_restored_replays_to_the_same_revision(long millis, long raised)
+            throws IOException {
         try (TestStateMachine machine = open("member")) {
+            machine.store.putRow(RowTypes.PENDING_RAISE, new byte[0], new byte[2 * Long.BYTES]);
+            machine.commit();
+            put(machine, FORMAT, millis);
             put(machine, FORMAT, NOW + 1000);
             machine.commit();
 

@@ -34,7 +34,7 @@ public final class WatchHistory implements PreviousValues {
     private record Retained(ChangeSource.RetainedHistory history, long compactionRevision) {}
 
     /** More revisions than a member that serves is behind its peers. */
-    private static final long MAX_MEMBER_LAG = 100_000_000;
+    private static final long MAX_MEMBER_LAG = 1_000_000;
 
     /** No store gets this far, so a watcher that starts here wants no events. */
     private static final long UNREACHABLE_REVISION = 1L << 47;

@@ -430,11 +430,11 @@ final class BackupRound implements AutoCloseable {
         List<RestoreTarget> times = revisions.stream()
                 .map(target -> model.revision(target.revision()).millis())
                 .flatMap(millis -> Stream.of(millis, millis + 1))
-                .map(millis -> RestoreTarget.ofTime(Instant.ofEpochMilli(millis)))
+                .map(millis -> RestoreTarget.ofTime(Instant.ofEpochMilli(millis), Instant.now()))
                 .filter(target -> model.revisionAt(target) >= first)
                 .toList();
         List<RestoreTarget> rowTimes = model.timesAfterRowChanges().stream()
-                .map(millis -> RestoreTarget.ofTime(Instant.ofEpochMilli(millis)))
+                .map(millis -> RestoreTarget.ofTime(Instant.ofEpochMilli(millis), Instant.now()))
                 .toList();
         for (List<RestoreTarget> points : List.of(revisions, times, rowTimes)) {
             List<RestoreTarget> restorable = points.stream()

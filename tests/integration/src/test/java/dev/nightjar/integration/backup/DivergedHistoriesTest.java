@@ -6,6 +6,7 @@ package dev.nightjar.integration.backup;
 
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.backup.Branch;
 import dev.nightjar.integration.driver.ApiClient;
@@ -14,7 +15,6 @@ import dev.nightjar.integration.driver.Seeds;
 import dev.nightjar.integration.driver.ServerHttp;
 import dev.nightjar.integration.fault.injection.Operator;
 import dev.nightjar.member.StartupException;
-import dev.nightjar.mvcc.stamp.RevisionClock;
 import dev.nightjar.proto.etcdserverpb.HashKVRequest;
 import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.ClusterSettings.MemberPorts;
@@ -25,6 +25,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -34,6 +35,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.random.RandomGenerator;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -154,13 +156,12 @@ class DivergedHistoriesTest {
         SequenceState state = writeWithDifferentBases(archives);
 
         try (LocalCluster cluster = restore(restoresAt(archives, state))) {
-            long earliest = RevisionClock.at(System.currentTimeMillis());
             cluster.startAll();
             try (ApiClient api = Restores.connect(cluster.member(0))) {
                 state = state.restoredAt(SequenceState.call(api::revision));
             }
             long raised = state.revision;
-            assertThat(raised).isGreaterThanOrEqualTo(earliest);
+            assertThat(raised).isBetween(3_000_000L, 10_000_000L);
             cluster.members().forEach(state::assertServedBy);
 
             cluster.member(0).stop();
@@ -273,6 +274,9 @@ class DivergedHistoriesTest {
             awaitBackup("archive", state);
             assertThat(isForked(old)).isFalse();
 
+            assertThatThrownBy(() -> LocalCluster.start(settings(1, "archive").with("backup-restore", "if-exists")))
+                    .hasMessageContaining("the cluster of the backup is running");
+            Restores.deleteClusterRecords(directory.resolve("archive"));
             try (LocalCluster next = LocalCluster.start(settings(1, "archive").with("backup-restore", "if-exists"))) {
                 Await.until("the report of the replaced pod", Restores.TIMEOUT, () -> isForked(old));
                 assertThat(isForked(next)).isFalse();
@@ -284,6 +288,41 @@ class DivergedHistoriesTest {
                         "a line from each",
                         Restores.TIMEOUT,
                         () -> log.linesWith("the backup has forked").size() >= 2);
+            }
+        }
+    }
+
+    @Test
+    void upload_that_completes_after_the_next_restore_does_not_prevent_the_one_after() throws Exception {
+        Path archive = Files.createDirectory(directory.resolve("archive"));
+        ClusterSettings settings = settings(1, "archive").with("backup-restore", "if-exists");
+        SequenceState state;
+        SequenceState lost;
+        try (LocalCluster first = LocalCluster.start(settings)) {
+            state = put(first.member(0), SequenceState.EMPTY);
+            awaitBackup("archive", state);
+            lost = put(first.member(0), state);
+            awaitBackup("archive", lost);
+        }
+        Path late;
+        try (Stream<Path> files = Files.walk(archive)) {
+            late = files.filter(file -> file.toString().endsWith(".delta"))
+                    .max(Comparator.comparing(Path::getFileName))
+                    .orElseThrow();
+        }
+        Path inFlight = Files.move(late, directory.resolve("in flight"));
+
+        for (int pod = 0; pod < 3; pod++) {
+            try (LocalCluster next = LocalCluster.start(settings);
+                    ApiClient api = Restores.connect(next.member(0))) {
+                state = state.restoredAt(SequenceState.call(api::revision));
+                state.assertServedBy(next.member(0));
+                state = state.put(api, random);
+                awaitBackup("archive", state);
+                assertThat(isForked(next)).isFalse();
+            }
+            if (pod == 0) {
+                Files.move(inFlight, late);
             }
         }
     }

@@ -9,14 +9,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.backup.Branch;
 import dev.nightjar.backup.Upload;
 import dev.nightjar.integration.driver.ApiClient;
+import dev.nightjar.integration.driver.Await;
 import dev.nightjar.integration.driver.Seeds;
 import dev.nightjar.member.StartupException;
+import dev.nightjar.node.datadir.StartingPoint;
 import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.ClusterSettings.MemberPorts;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.testkit.LocalMember;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -36,7 +39,7 @@ final class RecoverySequence implements AutoCloseable {
     private static final long LARGE_BUMP = 1_000_000_000;
 
     /** A raised store takes a watcher that is further ahead for one of another history. */
-    private static final long MAX_WATCHER_LEAD = 100_000_000;
+    private static final long MAX_WATCHER_LEAD = 1_000_000;
 
     private final Path directory;
     private final RandomGenerator random;
@@ -67,6 +70,10 @@ final class RecoverySequence implements AutoCloseable {
         /** The upload of the last of them, which no other branch has. */
         @Nullable
         Upload upload;
+
+        /** The history that this one was restored from with the default bump. */
+        @Nullable
+        History source;
 
         History(Path archive, List<SequenceState> states) {
             this.archive = archive;
@@ -124,6 +131,11 @@ final class RecoverySequence implements AutoCloseable {
     }
 
     private void step() throws IOException, StartupException {
+        // Members in one JVM can restart faster than the term of a recovery grows with the clock.
+        Await.until(
+                "the clock to pass the term",
+                Duration.ofMinutes(1),
+                () -> StartingPoint.ofRestore(0, System.currentTimeMillis()).minTerm() >= term);
         // Few steps begin with three members, and only they can leave one behind.
         if (members.size() > 1 && random.nextInt(3) == 0) {
             forceNewCluster();
@@ -246,15 +258,29 @@ final class RecoverySequence implements AutoCloseable {
             begin(fork);
         }
         members = List.of(survivor);
-        clusters.getLast()
-                .reconfigure(survivor.index(), Map.of("backup-restore", "never", "force-new-cluster", "true"));
         CompletableFuture<Void> writer = startWriter(survivor);
-        start();
+        try {
+            force(survivor, "true");
+            assertThat(stale)
+                    .as("forced without a confirmation although the backup is ahead")
+                    .isFalse();
+        } catch (StartupException e) {
+            force(survivor, Restores.remedy("force-new-cluster", e));
+        }
         writer.join();
-        clusters.getLast().reconfigure(survivor.index(), Map.of("backup-restore", "never"));
+        clusters.getLast()
+                .reconfigure(survivor.index(), Map.of("backup-restore", "never", "backup-restore-history", ""));
         if (stale) {
             restartWatcher();
         }
+    }
+
+    private void force(LocalMember survivor, String value) throws StartupException {
+        clusters.getLast()
+                .reconfigure(
+                        survivor.index(),
+                        Map.of("backup-restore", "never", "backup-restore-history", "", "force-new-cluster", value));
+        start();
     }
 
     /** @param tool restores a directory of etcd, which the server imports; null for Nightjar's command */
@@ -291,7 +317,12 @@ final class RecoverySequence implements AutoCloseable {
         };
         OptionalLong bump = random.nextInt(5) == 0 ? OptionalLong.of(randomBump()) : OptionalLong.empty();
         bump.ifPresent(amount -> command.add("--bump-revision=" + amount));
+        boolean isKnown = isKnownTo(source);
         restore(null, command, expected, bump);
+        if (bump.isEmpty() && !isKnown && !isCompacted(state().revision)) {
+            restartWatcher();
+        }
+        history.source = bump.isEmpty() ? source : null;
     }
 
     /** @param bump empty if Nightjar chooses the revision */
@@ -316,8 +347,7 @@ final class RecoverySequence implements AutoCloseable {
         SequenceState restored = findRestored(members.getFirst(), expected);
         long revision = revisionOf(members.getFirst());
         bump.ifPresent(amount -> assertThat(revision).as("revision").isEqualTo(restored.revision + amount));
-        long lead = watcher.revision() + 1 - revision;
-        boolean compactsWatcher = revision > restored.revision && (lead < 0 || lead > 2 * MAX_WATCHER_LEAD);
+        boolean compactsWatcher = revision > restored.revision && isCompacted(revision);
         if (bump.isPresent() && !compactsWatcher && !restored.equals(state())) {
             restartWatcher();
         }
@@ -342,8 +372,19 @@ final class RecoverySequence implements AutoCloseable {
             histories.remove(source);
         }
         MemberPorts address = overlaps ? MemberPorts.free() : ports.getFirst();
-        create(Restores.settings(List.of(address), source.archive).with("backup-restore", "always"));
-        start();
+        ClusterSettings settings =
+                Restores.settings(List.of(address), source.archive).with("backup-restore", "always");
+        if (overlaps) {
+            Restores.deleteClusterRecords(source.archive);
+        }
+        boolean isKnown = isKnownTo(source);
+        try {
+            create(settings);
+            start();
+        } catch (StartupException e) { // the other voters of the archive are silent
+            create(settings.with("backup-restore-history", Restores.remedy("backup-restore-history", e)));
+            start();
+        }
         LocalMember pod = members.getFirst();
         SequenceState restored = findRestored(pod, source.latest());
         History next = new History(source.archive, source.states.subList(0, source.states.indexOf(restored) + 1));
@@ -354,7 +395,22 @@ final class RecoverySequence implements AutoCloseable {
             old.forEach(LocalMember::kill);
             members = List.of(pod);
         }
+        if (!isKnown && !isCompacted(revisionOf(pod))) {
+            restartWatcher();
+        }
+        next.source = source;
         begin(next);
+    }
+
+    /** Returns whether the default bump of a restore must exceed the revisions of the current history. */
+    private boolean isKnownTo(History source) {
+        return source.archive.equals(history.archive) || source.equals(history.source);
+    }
+
+    /** Returns whether a store that was raised to a revision cancels the watcher. */
+    private boolean isCompacted(long revision) {
+        long lead = watcher.revision() + 1 - revision;
+        return lead < 0 || lead > MAX_WATCHER_LEAD + 100;
     }
 
     private static SequenceState findRestored(LocalMember member, List<SequenceState> expected) {

@@ -14,6 +14,7 @@ import dev.nightjar.backup.Upload;
 import dev.nightjar.backup.objectstore.ArchiveUrl;
 import dev.nightjar.integration.driver.ApiClient;
 import dev.nightjar.integration.driver.Await;
+import dev.nightjar.member.StartupException;
 import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.ClusterSettings.MemberPorts;
 import dev.nightjar.testkit.LocalCluster;
@@ -31,7 +32,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Runs the offline commands of {@code nightjar} in this JVM, on the members of a {@link LocalCluster}. Thread-safe. */
 final class Restores {
@@ -83,6 +87,25 @@ final class Restores {
                 .map(member -> "m" + member.index() + "=" + member.peerUrl())
                 .collect(Collectors.joining(",", "--initial-cluster=", "")));
         return arguments;
+    }
+
+    /** Hides the cluster of an archive from a restore at start, as if its members could not be reached. */
+    static void deleteClusterRecords(Path archive) throws IOException {
+        try (Stream<Path> files = Files.walk(archive)) {
+            for (Path file :
+                    files.filter(path -> path.toString().endsWith(".cluster")).toList()) {
+                Files.delete(file);
+            }
+        }
+    }
+
+    /** Returns the value for a flag that a refusal names. */
+    static String remedy(String flag, StartupException refusal) throws StartupException {
+        Matcher value = Pattern.compile("--" + flag + "=(\\S+)").matcher(String.valueOf(refusal.getMessage()));
+        if (!value.find()) {
+            throw refusal;
+        }
+        return value.group(1);
     }
 
     /** Returns the branches of an archive, the one with the newest change last. */

@@ -6,6 +6,7 @@ package dev.nightjar.integration.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.nightjar.base.ThreadTracker;
 import dev.nightjar.config.ConfigException;
@@ -19,6 +20,9 @@ import dev.nightjar.integration.driver.ServerHttp;
 import dev.nightjar.integration.fault.injection.Operator;
 import dev.nightjar.member.NightjarServer;
 import dev.nightjar.member.StartupException;
+import dev.nightjar.node.datadir.DataDirectory;
+import dev.nightjar.node.datadir.Identity;
+import dev.nightjar.proto.etcdserverpb.AuthenticateRequest;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.proto.etcdserverpb.MemberListRequest;
 import dev.nightjar.proto.etcdserverpb.MemberRemoveRequest;
@@ -36,6 +40,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -60,6 +65,7 @@ class AutoJoinTest {
     private final Host c = new Host("c");
     private List<Host> initial = List.of(a, b, c);
     private String scheme = "http";
+    private @Nullable String rootPassword;
 
     @AfterEach
     void stop() {
@@ -100,7 +106,8 @@ class AutoJoinTest {
         a.awaitReason("the member does not serve clients yet");
         assertThat(b.started).isNotDone();
 
-        new Host("d").start();
+        Host d = new Host("d");
+        d.start("initial-cluster", list(List.of(a, b, c, d)));
 
         assertThat(a.voters()).containsExactly("a", "b", "d");
     }
@@ -110,7 +117,7 @@ class AutoJoinTest {
         startAll(a, b, c);
         var _ = a.call(api -> Operator.add(api, new Host("absent").peerUrl(), true));
         Host added = new Host("added");
-        added.start();
+        added.start("initial-cluster", list(List.of(a, b, c, added)));
         added.awaitReason("too many learner members");
         a.put("key");
         String oldId = a.server().memberId();
@@ -184,6 +191,9 @@ class AutoJoinTest {
         Path audit = directory.resolve("audit.log");
         a.start("audit-log", audit.toString());
         a.put("key");
+        b.start();
+        assertThatThrownBy(b::server).hasMessageContaining("--initial-cluster does not list b");
+        initial = List.of(a, b, c);
         startAll(b, c);
         long id = Long.parseUnsignedLong(c.server().memberId(), 16);
         a.kill();
@@ -219,10 +229,13 @@ class AutoJoinTest {
     @Test
     void voter_keeps_its_data_if_the_cluster_was_bootstrapped_again_without_it() {
         initial = List.of(a);
-        startAll(a, b);
+        startAll(a);
+        initial = List.of(a, b);
+        startAll(b);
         b.kill();
         a.wipe();
-        startAll(a);
+        a.start("initial-cluster", list(List.of(a)));
+        var _ = a.server();
 
         b.start();
 
@@ -265,8 +278,8 @@ class AutoJoinTest {
 
     @Test
     void cluster_without_peer_certificates_admits_nobody_if_it_lacks_the_flag_or_has_authentication() {
-        initial = List.of(a);
-        a.start("initial-cluster-state", "new");
+        initial = List.of(a, b, c);
+        a.start("initial-cluster-state", "new", "initial-cluster", list(List.of(a)));
         b.start();
         b.awaitReason("joining needs a peer certificate");
         b.kill();
@@ -283,12 +296,8 @@ class AutoJoinTest {
     void peer_certificate_admits_a_member_to_a_cluster_with_authentication() throws IOException {
         var trusted = new CertificateFiles(Files.createDirectory(directory.resolve("trusted")));
         var other = new CertificateFiles(Files.createDirectory(directory.resolve("other")));
-        scheme = "https";
-        initial = List.of(a);
-        commonFlags.put("peer-cert-file", trusted.certificate("peer").toString());
-        commonFlags.put("peer-key-file", trusted.key("peer").toString());
-        commonFlags.put("peer-trusted-ca-file", trusted.authority().toString());
-        a.start("initial-cluster-state", "new");
+        usePeerTls(trusted);
+        a.start("initial-cluster-state", "new", "initial-cluster", list(List.of(a)));
         a.call(Accounts::enable).close();
 
         c.start(
@@ -305,11 +314,7 @@ class AutoJoinTest {
     @Test
     @Tag("backup")
     void cluster_restores_itself_each_time_that_all_voters_are_lost_and_its_replica_follows() throws Exception {
-        commonFlags.put(
-                "backup-url",
-                Files.createDirectory(directory.resolve("archive")).toUri().toString());
-        commonFlags.put("backup-interval", "100ms");
-        commonFlags.put("backup-restore", "if-exists");
+        useBackup();
         Host replica = new Host("replica");
         String[] replicaFlags = {"read-replica", "true", "backup-restore", "never"};
         replica.start(replicaFlags);
@@ -330,13 +335,176 @@ class AutoJoinTest {
             startAll(a, b, c);
 
             assertThat(c.keys()).isEqualTo(keys);
-            assertThat(c.revision()).isGreaterThan(revision);
+            assertThat(c.revision()).isStrictlyBetween(revision, 10_000_000L);
             assertThat(replica.server().stopped().get()).hasMessageContaining("continues without this member");
             replica.kill();
             replica.start(replicaFlags);
             assertThat(replica.keys()).isEqualTo(keys);
             assertThat(replica.voters()).containsExactly("a", "b", "c");
         }
+    }
+
+    @Test
+    void first_member_with_an_outdated_list_joins_the_members_that_dial_it() {
+        initial = List.of(a);
+        startAll(a);
+        initial = List.of(a, b, c);
+        startAll(b, c);
+        a.put("key");
+
+        a.wipe();
+        a.start("initial-cluster", list(List.of(a)));
+
+        assertThat(a.keys()).containsExactly("key");
+        assertThat(a.voters()).containsExactly("a", "b", "c");
+    }
+
+    @Test
+    void cluster_does_not_form_beside_the_data_of_another_deployment() throws IOException {
+        Path data = Files.createDirectories(c.dataDir().resolve("default.etcd/member/snap"));
+        Files.writeString(data.resolve("db"), "etcd's");
+
+        initial.forEach(Host::start);
+
+        a.awaitReason("c has data in " + c.dataDir().resolve("default.etcd"));
+    }
+
+    @Test
+    @Tag("backup")
+    void restore_waits_for_the_voters_that_the_archive_names_until_the_operator_declares_them_lost()
+            throws IOException {
+        useBackup();
+        startAll(a, b, c);
+        backUp(a, "key");
+        initial.forEach(Host::wipe);
+
+        initial = List.of(a);
+        a.start();
+        a.awaitReason(b.peerUrl() + " is not in --initial-cluster");
+        String history = find("--backup-restore-history=(\\S+)", a.get("/readyz"));
+        a.kill();
+        a.start("backup-restore-history", history, "backup-restore-bump-revision", "1000");
+
+        assertThat(a.keys()).containsExactly("key");
+        assertThat(a.revision()).isEqualTo(1002);
+    }
+
+    @Test
+    @Tag("backup")
+    void member_that_has_received_nothing_cannot_be_forced_and_lets_the_others_restore() throws Exception {
+        useBackup();
+        startAll(a, b, c);
+        backUp(a, "key");
+        Identity identity = Identity.read(c.dataDir());
+        initial.forEach(Host::wipe);
+        DataDirectory.open(c.dataDir(), null, identity).close(); // as right after it has joined
+        a.start();
+        b.start();
+        a.awaitReason("c is unreachable");
+
+        c.start("force-new-cluster", "true");
+        assertThatThrownBy(c::server).hasMessageContaining("needs a member with data");
+        c.start();
+
+        assertThat(c.keys()).containsExactly("key");
+    }
+
+    @Test
+    @Tag("backup")
+    void old_volumes_form_no_quorum_after_a_restore() throws Exception {
+        useBackup();
+        startAll(a, b, c);
+        backUp(a, "old");
+        initial.forEach(Host::wipe);
+        startAll(a, b, c);
+        backUp(a, "new");
+        initial.forEach(Host::kill);
+        b.volume--;
+        c.volume--;
+
+        for (Host host : List.of(b, c)) {
+            host.start();
+            host.awaitReason("the backup has later changes");
+        }
+
+        initial.forEach(Host::kill);
+        initial.forEach(host -> host.volume = 2);
+        startAll(a, b, c);
+        assertThat(b.keys()).containsExactly("new", "old");
+    }
+
+    /** The runbook, with the settings of the production checklist. Without a quorum, nobody can log in. */
+    @Test
+    @Tag("backup")
+    void survivor_behind_the_backup_is_forced_only_after_a_confirmation_and_only_once() throws Exception {
+        useBackup();
+        usePeerTls(new CertificateFiles(Files.createDirectory(directory.resolve("ca"))));
+        Path password = Files.writeString(directory.resolve("password"), "lost");
+        commonFlags.put("root-password-file", password.toString());
+        rootPassword = "lost";
+        startAll(a, b, c);
+        backUp(c, "kept");
+        c.kill();
+        backUp(a, "dropped");
+        a.wipe();
+        b.wipe();
+        initial.forEach(Host::start);
+        a.awaitReason("c has data but no quorum (revision 2, Raft index ");
+        a.awaitReason("Raft index " + (long) c.metric("etcd_server_proposals_applied_total") + ")");
+
+        c.kill();
+        c.start("force-new-cluster", "true");
+        String refusal = String.valueOf(catchThrowable(c::server).getMessage());
+        assertThat(refusal).contains("from revision 2", "up to revision 3", "To restore it instead");
+        String confirmation = find("--force-new-cluster=(at-\\d+)", refusal);
+        c.start("force-new-cluster", confirmation);
+        assertThat(a.keys()).containsExactly("kept");
+        assertThat(b.voters()).containsExactly("a", "b", "c");
+
+        for (String value : List.of(confirmation, "true")) {
+            initial.forEach(Host::kill);
+            c.start("force-new-cluster", value);
+            c.awaitReason("[-]linearizable_read failed");
+            startAll(a, b);
+            assertThat(c.voters()).containsExactly("a", "b", "c");
+        }
+
+        backUp(a, "later");
+        initial.forEach(Host::wipe);
+        rootPassword = Files.readString(Files.writeString(password, "new"));
+        commonFlags.put("reset-root-password", "true");
+        startAll(a, b, c);
+        assertThat(b.keys()).containsExactly("kept", "later");
+    }
+
+    private static String find(String regex, String text) {
+        return Pattern.compile(regex)
+                .matcher(text)
+                .results()
+                .findFirst()
+                .orElseThrow()
+                .group(1);
+    }
+
+    private static void backUp(Host host, String key) {
+        host.put(key);
+        long revision = host.revision();
+        Await.until("the backup", TIMEOUT, () -> host.metric("nightjar_backup_revision") == revision);
+    }
+
+    private void useBackup() throws IOException {
+        commonFlags.put(
+                "backup-url",
+                Files.createDirectory(directory.resolve("archive")).toUri().toString());
+        commonFlags.put("backup-interval", "100ms");
+        commonFlags.put("backup-restore", "if-exists");
+    }
+
+    private void usePeerTls(CertificateFiles files) {
+        scheme = "https";
+        commonFlags.put("peer-cert-file", files.certificate("peer").toString());
+        commonFlags.put("peer-key-file", files.key("peer").toString());
+        commonFlags.put("peer-trusted-ca-file", files.authority().toString());
     }
 
     private static void startAll(Host... members) {
@@ -440,7 +608,12 @@ class AutoJoinTest {
         <T> T call(Function<ApiClient, T> call) {
             var _ = server();
             try (ApiClient api = new ApiClient(endpoint)) {
-                return call.apply(api);
+                if (rootPassword == null) {
+                    return call.apply(api);
+                }
+                var login = AuthenticateRequest.newBuilder().setName("root").setPassword(rootPassword);
+                return call.apply(
+                        api.withToken(api.auth().authenticate(login.build()).getToken()));
             }
         }
 

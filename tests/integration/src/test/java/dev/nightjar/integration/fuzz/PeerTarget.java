@@ -228,6 +228,7 @@ final class PeerTarget implements FuzzTarget {
                 case DOWNGRADE -> valid(DowngradeRequest.getDescriptor());
                 case MEMBER_CHANGE -> new MemberChange(MemberChange.Kind.UPDATE, member, 1).encode();
                 case CLUSTER_VERSION -> Template.text("3.7");
+                case REVISION_BUMP -> new byte[Long.BYTES];
                 case STANDBY ->
                     StandbyCommand.newBuilder().setCompact(1).build().toByteArray();
             };

@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -25,11 +26,15 @@ final class LimitedServer implements AutoCloseable {
     final ServerUnderTest server;
 
     private final @Nullable Path cgroup;
+    private final List<String> wrapper;
+    private final String javaOptions;
 
     LimitedServer(Path directory, int limitMib, List<String> flags) throws IOException {
         cgroup = createCgroup();
         if (cgroup == null) {
             String options = sizeMemory(directory, limitMib, "").output().strip();
+            wrapper = List.of();
+            javaOptions = options;
             server = Installation.newServer(
                     directory,
                     Stream.concat(Stream.of(options.split(" ", -1)), flags.stream())
@@ -37,8 +42,18 @@ final class LimitedServer implements AutoCloseable {
         } else {
             Files.writeString(cgroup.resolve("memory.limit_in_bytes"), Long.toString((long) limitMib << 20));
             String join = "echo $$ >\"$0/cgroup.procs\" && exec \"$@\"";
-            server = Installation.newServer(directory, flags, "sh", "-c", join, cgroup.toString());
+            wrapper = List.of("sh", "-c", join, cgroup.toString());
+            javaOptions = "";
+            server = Installation.newServer(directory, flags, wrapper.toArray(String[]::new));
         }
+    }
+
+    /** Runs {@code nightjar} with the same limit, while the server is stopped. */
+    Commands.Result run(String... arguments) {
+        List<String> command = new ArrayList<>(wrapper);
+        command.add(Installation.script());
+        command.addAll(List.of(arguments));
+        return Commands.tryRun(Path.of("."), Duration.ofMinutes(5), command, Map.of("NIGHTJAR_JAVA_OPTS", javaOptions));
     }
 
     /** Prints the JVM options that the start script chooses for a limit. */

@@ -1,0 +1,443 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.member.bootstrap;
+
+import dev.nightjar.backup.BackupConfig;
+import dev.nightjar.backup.Upload;
+import dev.nightjar.base.Supervisor;
+import dev.nightjar.config.ConfigException;
+import dev.nightjar.config.InitialCluster;
+import dev.nightjar.config.ServerConfig;
+import dev.nightjar.config.ServerUrl;
+import dev.nightjar.consensus.MemberId;
+import dev.nightjar.member.bootstrap.StartAction.Discard;
+import dev.nightjar.member.bootstrap.StartAction.Force;
+import dev.nightjar.member.bootstrap.StartAction.Form;
+import dev.nightjar.member.bootstrap.StartAction.Join;
+import dev.nightjar.member.bootstrap.StartAction.MoveAside;
+import dev.nightjar.member.bootstrap.StartAction.Probe;
+import dev.nightjar.member.bootstrap.StartAction.ReadArchive;
+import dev.nightjar.member.bootstrap.StartAction.ReadLog;
+import dev.nightjar.member.bootstrap.StartAction.Refuse;
+import dev.nightjar.member.bootstrap.StartAction.Restore;
+import dev.nightjar.member.bootstrap.StartAction.Start;
+import dev.nightjar.member.bootstrap.StartAction.Wait;
+import dev.nightjar.member.listener.PeerListener;
+import dev.nightjar.member.metrics.Metrics;
+import dev.nightjar.node.datadir.Identity;
+import dev.nightjar.node.datadir.MemberInitializer;
+import dev.nightjar.node.datadir.UnusableFilesException;
+import dev.nightjar.node.datadir.Volume;
+import dev.nightjar.node.peer.PeerConnections;
+import dev.nightjar.proto.etcdserverpb.Member;
+import dev.nightjar.wire.EventLoops;
+import dev.nightjar.wire.HttpHandler;
+import dev.nightjar.wire.memory.ResourcePool;
+import dev.nightjar.wire.server.WireServer.ListenException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Prepares the data directory of a starting member. It collects the evidence that {@link StartPolicy} asks for, and carries
+ * out the decision. Used once, on the startup thread.
+ *
+ * <p>An empty member with {@code --initial-cluster-state=auto} asks the leader's {@link JoinHandler} for a new ID, and
+ * {@link AutoPromotion} continues once the node runs. No progress is stored: a member that is killed before it has written
+ * that ID is still empty, and replaces its entry again. Until this is closed, it serves its peers' probes and the health
+ * checks.
+ */
+public final class MemberStart implements AutoCloseable {
+
+    private static final Logger LOG = LoggerFactory.getLogger(MemberStart.class);
+
+    private static final Duration RETRY_DELAY = Duration.ofMillis(500);
+
+    /** A running peer dials at least every 400 ms. */
+    private static final Duration LISTEN_TIME = Duration.ofSeconds(2);
+
+    private static final Duration CALLER_TIMEOUT = Duration.ofSeconds(10);
+
+    /** Bounds the probes, because any client of the peer port can claim any URL. */
+    private static final int MAX_CALLERS = 64;
+
+    /** A waiting member lists the archive this often. */
+    private static final Duration ARCHIVE_INTERVAL = Duration.ofSeconds(30);
+
+    private final ServerConfig config;
+    private final Metrics metrics;
+    private final InstantSource clock;
+    private final Volume volume;
+    private final StartPolicy policy;
+    private final Deque<Runnable> closers = new ArrayDeque<>();
+
+    /** When each URL was last advertised by a caller. */
+    private final Map<ServerUrl, Long> callers = new ConcurrentHashMap<>();
+
+    private @Nullable EventLoops loops;
+    private @Nullable JoinClient client;
+    private @Nullable IdleMonitoring monitoring;
+    private @Nullable StartArchive archive;
+    private long listeningSinceNanos;
+    private String state = "this member is out of date";
+    private WaitLog waitLog = new WaitLog(state + " and waits for its cluster");
+
+    /**
+     * How the member has begun.
+     *
+     * @param forced whether it has become the only member of its cluster
+     * @param isMember whether a quorum has just admitted it, or confirmed that it is a member
+     * @param restored the upload at which it continues the archive; null unless it has restored itself
+     */
+    public record Result(
+            Bootstrap bootstrap,
+            boolean forced,
+            boolean isMember,
+            @Nullable Upload restored) {}
+
+    public MemberStart(ServerConfig config, Metrics metrics, InstantSource clock) {
+        this.config = config;
+        this.metrics = metrics;
+        this.clock = clock;
+        volume = new Volume(config.member().dataDir(), config.member().walDir());
+        policy = StartPolicy.of(config, UUID.randomUUID().toString());
+    }
+
+    /** Blocks until this member has a cluster, without a timeout. */
+    public Result run() throws BootstrapException, ConfigException, ListenException, UnusableFilesException {
+        if (policy.force().isEmpty()) {
+            volume.setForceHandled(false);
+        }
+        try {
+            Evidence.Data data = inspectVolume();
+            Map<ServerUrl, PeerState> peers = Map.of();
+            Evidence.Backup backup = null;
+            long backupNanos = 0;
+            boolean isBackupFresh = false;
+            while (true) {
+                callers.values().removeIf(nanos -> hasPassed(nanos, CALLER_TIMEOUT));
+                boolean hasListened =
+                        monitoring != null && data.identity() == null && hasPassed(listeningSinceNanos, LISTEN_TIME);
+                Evidence evidence = new Evidence(data, peers, Set.copyOf(callers.keySet()), hasListened, backup);
+                StartAction action = policy.decide(evidence);
+                if (backup != null && !isBackupFresh && (action instanceof Restore || action instanceof Form)) {
+                    action = new ReadArchive();
+                }
+                switch (action) {
+                    case Probe(Set<ServerUrl> urls) -> peers = probe(urls, data.identity());
+                    case ReadLog() -> {
+                        var log = new Evidence.Log(volume.readPosition(), volume.readTerm());
+                        data = new Evidence.Data(data.identity(), data.hasState(), log, data.forceHandled(), "", "");
+                    }
+                    case ReadArchive() -> {
+                        backup = archive().read();
+                        backupNanos = System.nanoTime();
+                        isBackupFresh = true;
+                        peers = Map.of();
+                    }
+                    case Wait(String reason) -> {
+                        openMonitoring();
+                        pause(reason);
+                        peers = Map.of();
+                        isBackupFresh = false;
+                        // A member with data would start if the next listing failed.
+                        backup = data.identity() == null && hasPassed(backupNanos, ARCHIVE_INTERVAL) ? null : backup;
+                    }
+                    case Refuse(String reason) -> throw new BootstrapException(reason);
+                    case MoveAside(), Discard() -> {
+                        log(action, evidence);
+                        empty(action instanceof MoveAside);
+                        data = inspectVolume();
+                        peers = Map.of();
+                    }
+                    case Start _, Force _, Join _, Restore _, Form() -> {
+                        Result result = begin(action, evidence);
+                        if (result != null) {
+                            return result;
+                        }
+                        peers = Map.of();
+                    }
+                }
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new BootstrapException("interrupted while waiting for the cluster: " + waitLog.lastReason(), e);
+        }
+    }
+
+    private static boolean hasPassed(long sinceNanos, Duration duration) {
+        return System.nanoTime() - sinceNanos >= duration.toNanos();
+    }
+
+    // ---- Evidence
+
+    private Evidence.Data inspectVolume()
+            throws BootstrapException, ConfigException, ListenException, UnusableFilesException {
+        boolean forceHandled = policy.isAuto() && volume.isForceHandled();
+        if (Identity.existsIn(volume.dataDir())) {
+            boolean hasState = !policy.isAuto() || volume.hasState();
+            return new Evidence.Data(Identity.read(volume.dataDir()), hasState, null, forceHandled, "", "");
+        } else if (!policy.isAuto()) {
+            return new Evidence.Data(null, false, null, false, "", "");
+        }
+        state = "this member is empty";
+        waitLog = new WaitLog(state + " and waits for its cluster");
+        validateForJoining();
+        MemberInitializer.prepareEmpty(volume.dataDir(), volume.logDirectory());
+        Evidence.Data data = new Evidence.Data(
+                null,
+                false,
+                null,
+                forceHandled,
+                Objects.toString(volume.findOtherData(), ""),
+                Objects.toString(volume.findRemovedData(), ""));
+        listen(data);
+        return data;
+    }
+
+    private void validateForJoining() throws BootstrapException, ConfigException {
+        InitialCluster initial = policy.initial();
+        if (!initial.peerUrlsExcept(policy.name()).isEmpty()
+                && JoinHandler.requiresClientCredentials(config)
+                && !JoinHandler.requiresCertificate(config.peer().tls())) {
+            throw new BootstrapException(
+                    "with client certificates or --root-password-file, --initial-cluster-state=auto"
+                            + " needs peer certificates (--peer-trusted-ca-file)");
+        }
+        if (initial.members().containsKey(policy.name())) {
+            initial.checkMember(policy.name(), config.peer().advertiseUrls(), new RetryingResolver());
+        }
+    }
+
+    private void listen(Evidence.Data data) throws ConfigException, ListenException {
+        Map<String, String> headers = JoinProtocol.encodeEmpty(new PeerState.Empty(
+                JoinProtocol.fingerprint(policy.initial(), policy.name()),
+                policy.nonce(),
+                data.otherData(),
+                data.removedData()));
+        HttpHandler empty = exchange -> JoinProtocol.respond(exchange, 503, "this member is empty\n", headers);
+        ResourcePool pool = config.budget().newPeerPool();
+        closers.push(PeerListener.open(
+                config, loops(), empty, port -> PeerConnections.registerCallerLog(port, this::onCaller), pool)::close);
+        listeningSinceNanos = System.nanoTime();
+        openMonitoring();
+    }
+
+    private void openMonitoring() throws ConfigException, ListenException {
+        if (monitoring == null) {
+            monitoring = new IdleMonitoring(config, metrics, state + ": probing the other members");
+            closers.push(monitoring::close);
+        }
+    }
+
+    private void onCaller(List<ServerUrl> urls) {
+        for (ServerUrl url : urls) {
+            if (callers.size() < MAX_CALLERS || callers.containsKey(url)) {
+                callers.put(url, System.nanoTime());
+            }
+        }
+    }
+
+    private Map<ServerUrl, PeerState> probe(Set<ServerUrl> urls, @Nullable Identity self)
+            throws BootstrapException, InterruptedException {
+        return client().probe(List.copyOf(urls), self == null ? null : self.memberId());
+    }
+
+    private EventLoops loops() {
+        if (loops == null) {
+            loops = EventLoops.create(1);
+            closers.push(loops::close);
+        }
+        return loops;
+    }
+
+    private JoinClient client() {
+        if (client == null) {
+            client = new JoinClient(config, loops());
+        }
+        return client;
+    }
+
+    private StartArchive archive() throws BootstrapException {
+        if (archive == null) {
+            archive = new StartArchive(Objects.requireNonNull(config.backup()));
+            closers.push(archive::close);
+        }
+        return archive;
+    }
+
+    // ---- Actions
+
+    private void log(StartAction action, Evidence evidence) {
+        Identity identity = evidence.data().identity();
+        Evidence.Backup backup = evidence.archive();
+        LOG.atInfo()
+                .addKeyValue("decision", action.getClass().getSimpleName())
+                .addKeyValue("volume", identity == null ? "empty" : "member " + identity.memberId())
+                .addKeyValue(
+                        "peers",
+                        evidence.peers().entrySet().stream()
+                                .map(peer ->
+                                        peer.getKey() + " " + peer.getValue().describe())
+                                .toList())
+                .addKeyValue(
+                        "backup",
+                        backup == null
+                                ? "not read"
+                                : backup.histories().stream()
+                                        .map(history -> history.name() + " up to " + history.description())
+                                        .toList())
+                .log("decided how this member starts");
+    }
+
+    private void pause(String reason) throws InterruptedException {
+        report(reason);
+        waitLog.report(reason);
+        LockSupport.parkNanos(RETRY_DELAY.toNanos());
+        if (Thread.interrupted()) {
+            throw new InterruptedException();
+        }
+    }
+
+    private void report(String reason) {
+        if (monitoring != null) {
+            monitoring.setReason(state + ": " + reason);
+        }
+    }
+
+    private void empty(boolean keepData) throws UnusableFilesException {
+        markForceHandled();
+        if (keepData) {
+            Path moved = MemberInitializer.moveAside(volume.dataDir(), volume.logDirectory());
+            LOG.atWarn()
+                    .addKeyValue("path", moved)
+                    .log("the cluster no longer has this member; moved its data aside to join again");
+        } else {
+            MemberInitializer.discard(volume.dataDir(), volume.logDirectory());
+        }
+    }
+
+    /** A flag that stays set must not force at a later start, when the peers may merely be unreachable. */
+    private void markForceHandled() throws UnusableFilesException {
+        if (policy.isAuto() && !policy.force().isEmpty()) {
+            volume.setForceHandled(true);
+        }
+    }
+
+    /** Returns null if the leader has not admitted this member. */
+    private @Nullable Result begin(StartAction action, Evidence evidence)
+            throws BootstrapException, UnusableFilesException, InterruptedException {
+        if (action instanceof Force(List<Evidence.History> abandoned)) {
+            log(action, evidence);
+            return force(abandoned);
+        }
+        markForceHandled();
+        if (action instanceof Join(PeerState.Quorum quorum)) {
+            Bootstrap joined = join(quorum);
+            if (joined == null) {
+                return null;
+            }
+            log(action, evidence);
+            return new Result(joined, false, true, null);
+        }
+        if (policy.isAuto() || evidence.archive() != null) {
+            log(action, evidence);
+        }
+        if (action instanceof Start(boolean isMember, String warning)) {
+            if (!warning.isEmpty()) {
+                LOG.atWarn().addKeyValue("reason", warning).log("ignoring --force-new-cluster");
+            }
+            return new Result(writeInitialState(Bootstrapper.resolve(config)), false, isMember, null);
+        }
+        if (policy.isAuto()) {
+            report("bootstrapping the cluster");
+            LOG.atInfo()
+                    .addKeyValue("initial-cluster", policy.initial().text())
+                    .log("all initial members are empty; bootstrapping the cluster");
+        }
+        Bootstrap bootstrap = policy.isAuto()
+                ? Bootstrap.forNewCluster(
+                        policy.initial().filter((member, _) -> member.equals(policy.name())), policy.name())
+                : Bootstrapper.resolve(config);
+        if (action instanceof Restore(Evidence.History history)) {
+            Upload restored = archive().restore(history, initializer(bootstrap), clock);
+            return new Result(Bootstrapper.resolve(config), false, false, restored);
+        }
+        if (evidence.archive() != null && policy.restore() == BackupConfig.Restore.IF_EXISTS) {
+            LOG.warn("found no backup to restore; starting empty");
+        }
+        return new Result(writeInitialState(bootstrap), false, false, null);
+    }
+
+    private Result force(List<Evidence.History> abandoned) throws BootstrapException, UnusableFilesException {
+        Bootstrap bootstrap = Bootstrapper.resolve(config);
+        MemberInitializer.forceNewCluster(volume.dataDir(), volume.logDirectory(), clock.millis());
+        markForceHandled();
+        if (!abandoned.isEmpty()) {
+            archive().abandon(abandoned);
+        }
+        return new Result(bootstrap, true, false, null);
+    }
+
+    /** A sole member that starts as etcd would needs no initial state. */
+    private Bootstrap writeInitialState(Bootstrap bootstrap) throws UnusableFilesException {
+        int voters = bootstrap.voters().size();
+        if (voters > (policy.isAuto() ? 0 : 1) && !Identity.existsIn(volume.dataDir())) {
+            initializer(bootstrap).bootstrap();
+        }
+        return bootstrap;
+    }
+
+    private MemberInitializer initializer(Bootstrap bootstrap) {
+        return new MemberInitializer(
+                volume.dataDir(), volume.logDirectory(), bootstrap.identity(), bootstrap.members());
+    }
+
+    private @Nullable Bootstrap join(PeerState.Quorum quorum) throws BootstrapException, InterruptedException {
+        MembersClient.Cluster cluster = quorum.cluster();
+        var request = new JoinProtocol.Request(
+                policy.name(),
+                policy.ownUrls(),
+                policy.isReplica(),
+                policy.initial().token(),
+                cluster.id(),
+                policy.nonce());
+        MemberId self;
+        try {
+            self = client().join(quorum, request);
+        } catch (IOException e) {
+            pause(String.valueOf(e.getMessage()));
+            return null;
+        }
+        LOG.atInfo()
+                .addKeyValue("cluster-id", Long.toHexString(cluster.id()))
+                .addKeyValue("local-member-id", self.toString())
+                .log("joined the cluster as a learner");
+        List<Member> members = new ArrayList<>(cluster.members());
+        members.removeIf(request::sharesUrlWith);
+        members.add(request.toLearner(self));
+        return new Bootstrap(new Identity(cluster.id(), self), List.of(), members);
+    }
+
+    /** Releases the ports. */
+    @Override
+    public void close() {
+        Supervisor.runAll(closers.toArray(Runnable[]::new));
+    }
+}

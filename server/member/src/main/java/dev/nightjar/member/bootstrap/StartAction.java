@@ -1,0 +1,51 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.member.bootstrap;
+
+import dev.nightjar.config.ServerUrl;
+import java.util.List;
+import java.util.Set;
+
+/** How a member begins, or what {@link StartPolicy} needs to know before it can say. */
+sealed interface StartAction {
+
+    /** Probes these URLs, and replaces the earlier results. */
+    record Probe(Set<ServerUrl> urls) implements StartAction {}
+
+    record ReadLog() implements StartAction {}
+
+    /** Reads the archive. That can take long, so the results of probes expire. */
+    record ReadArchive() implements StartAction {}
+
+    /** Tries again later with new evidence. */
+    record Wait(String reason) implements StartAction {}
+
+    /** Exits, because only other flags or files can help. */
+    record Refuse(String reason) implements StartAction {}
+
+    /** Moves the data of a removed member aside, and then decides again. */
+    record MoveAside() implements StartAction {}
+
+    /** Deletes the files of a member that has no state, and then decides again. */
+    record Discard() implements StartAction {}
+
+    /**
+     * Starts on the data directory, or as etcd would if that is empty.
+     *
+     * @param isMember whether a quorum has just confirmed that it has this member
+     * @param warning why {@code --force-new-cluster} has no effect, or an empty text
+     */
+    record Start(boolean isMember, String warning) implements StartAction {}
+
+    /** @param abandoned the branches of the archive whose changes are lost */
+    record Force(List<Evidence.History> abandoned) implements StartAction {}
+
+    record Join(PeerState.Quorum quorum) implements StartAction {}
+
+    record Restore(Evidence.History history) implements StartAction {}
+
+    /** Forms a new, empty cluster. */
+    record Form() implements StartAction {}
+}

@@ -1,0 +1,526 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.member.bootstrap;
+
+import dev.nightjar.backup.BackupConfig;
+import dev.nightjar.config.InitialCluster;
+import dev.nightjar.config.ServerConfig;
+import dev.nightjar.config.ServerUrl;
+import dev.nightjar.member.bootstrap.Evidence.Backup;
+import dev.nightjar.member.bootstrap.Evidence.History;
+import dev.nightjar.member.bootstrap.PeerState.Empty;
+import dev.nightjar.member.bootstrap.PeerState.Joining;
+import dev.nightjar.member.bootstrap.PeerState.NoQuorum;
+import dev.nightjar.member.bootstrap.PeerState.Quorum;
+import dev.nightjar.member.bootstrap.PeerState.Silent;
+import dev.nightjar.member.bootstrap.StartAction.Discard;
+import dev.nightjar.member.bootstrap.StartAction.Force;
+import dev.nightjar.member.bootstrap.StartAction.Form;
+import dev.nightjar.member.bootstrap.StartAction.Join;
+import dev.nightjar.member.bootstrap.StartAction.MoveAside;
+import dev.nightjar.member.bootstrap.StartAction.Probe;
+import dev.nightjar.member.bootstrap.StartAction.ReadArchive;
+import dev.nightjar.member.bootstrap.StartAction.ReadLog;
+import dev.nightjar.member.bootstrap.StartAction.Refuse;
+import dev.nightjar.member.bootstrap.StartAction.Restore;
+import dev.nightjar.member.bootstrap.StartAction.Start;
+import dev.nightjar.member.bootstrap.StartAction.Wait;
+import dev.nightjar.node.datadir.Identity;
+import dev.nightjar.node.datadir.Volume;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides how a member begins, as a pure function of its flags and the {@link Evidence}. {@link MemberStart} collects what
+ * it asks for, and carries out the result. Immutable.
+ *
+ * <ul>
+ *   <li>Nothing automatic outranks a living cluster. A cluster is formed or restored only by the first initial member, when
+ *       all the others are reachable and empty, and no member that dials it or that the archive names is in the way.
+ *   <li>Nothing automatic serves less data than a volume or an archive at hand holds.
+ *   <li>An operator who forces is first told what would be lost, and each decision applies once.
+ * </ul>
+ *
+ * <p>Without {@code --initial-cluster-state=auto}, a member acts on its flags as etcd does. Only the archive is then
+ * evidence, and the member exits instead of waiting.
+ *
+ * @param ownUrls this member's peer URLs
+ * @param nonce identifies this process to a probe
+ * @param force see {@link ServerConfig.Cluster}
+ * @param restore null without a backup
+ * @param history {@code --backup-restore-history}, or an empty text
+ * @param isStandby whether a new cluster gets its data from a source
+ */
+record StartPolicy(
+        String name,
+        InitialCluster initial,
+        List<ServerUrl> ownUrls,
+        String nonce,
+        boolean isAuto,
+        boolean isReplica,
+        String force,
+        BackupConfig.@Nullable Restore restore,
+        String history,
+        boolean isStandby) {
+
+    private static final String LOST_QUORUM =
+            "If the other voters are lost, restart the one with the highest Raft index with --force-new-cluster";
+
+    static StartPolicy of(ServerConfig config, String nonce) {
+        ServerConfig.Cluster cluster = config.cluster();
+        BackupConfig backup = config.backup();
+        String name = config.member().name();
+        return new StartPolicy(
+                name,
+                cluster.initial(),
+                cluster.initial().members().getOrDefault(name, config.peer().advertiseUrls()),
+                nonce,
+                cluster.isAuto(),
+                cluster.readReplica(),
+                cluster.force(),
+                backup == null ? null : backup.restore(),
+                backup == null ? "" : backup.history(),
+                config.standby() != null);
+    }
+
+    StartAction decide(Evidence evidence) {
+        Identity identity = evidence.data().identity();
+        if (identity != null) {
+            return withData(evidence, identity);
+        } else if (isAuto) {
+            return whenEmpty(evidence);
+        } else if (restore == BackupConfig.Restore.IF_EXISTS || restore == BackupConfig.Restore.ALWAYS) {
+            StartAction action = fromArchive(evidence);
+            return action instanceof Wait(String reason) ? new Refuse(reason) : action;
+        }
+        return new Start(false, "");
+    }
+
+    // ---- A member with data
+
+    private StartAction withData(Evidence evidence, Identity identity) {
+        if (!isAuto) {
+            return force.isEmpty() ? new Start(false, "") : whenForced(evidence);
+        }
+        if (!evidence.peers().keySet().containsAll(listedUrls())) {
+            return new Probe(listedUrls());
+        }
+        Quorum quorum = findQuorum(evidence);
+        boolean sameCluster = quorum != null && quorum.cluster().id() == identity.clusterId();
+        if (quorum != null && quorum.cluster().contains(identity.memberId())) {
+            return new Start(true, force.isEmpty() ? "" : "the cluster has a quorum");
+        } else if (!evidence.data().hasState()) {
+            return withoutState(evidence, quorum);
+        }
+        Evidence.Log log = evidence.data().log();
+        Volume.Position removal = findRemoval(evidence, quorum, identity);
+        if (removal != null && log == null) {
+            return new ReadLog();
+        }
+        // A restored member has the ID of its predecessor, which the lost cluster may have removed in an earlier term.
+        boolean removed = removal != null
+                && log != null
+                && (removal.term() == 0 || removal.term() >= log.end().term());
+        if (removed || (quorum != null && isReplica)) {
+            return new MoveAside(); // or it could form a quorum with other former members
+        } else if (sameCluster) {
+            return new Refuse(
+                    "the cluster was bootstrapped or restored without member " + identity.memberId()
+                            + ", whose data directory may hold the only copy of the earlier data. If that is not needed, empty the directory to let it join");
+        } else if (quorum != null && !force.isEmpty()) {
+            return new Start(false, "other members in --initial-cluster have a quorum");
+        }
+        StartAction action = force.isEmpty() ? new Start(false, "") : whenForced(evidence);
+        return action instanceof Start start && quorum == null ? unlessOutdated(start, evidence, identity) : action;
+    }
+
+    /** Returns the position of a peer that has applied the removal of this member, or null. */
+    private static Volume.@Nullable Position findRemoval(
+            Evidence evidence, @Nullable Quorum quorum, Identity identity) {
+        if (quorum != null) {
+            return quorum.hasRemovedSender() && quorum.cluster().id() == identity.clusterId() ? quorum.applied() : null;
+        }
+        for (PeerState state : evidence.peers().values()) {
+            if (state instanceof NoQuorum peer
+                    && peer.hasRemovedSender()
+                    && peer.cluster().id() == identity.clusterId()) {
+                return peer.applied();
+            }
+        }
+        return null;
+    }
+
+    /**
+     * Keeps old volumes from forming a quorum after the archive has continued without them. A member that has merely missed an
+     * election starts once another one runs. An archive that cannot be read stops nobody.
+     */
+    private StartAction unlessOutdated(Start start, Evidence evidence, Identity identity) {
+        boolean hasRunningPeer = evidence.peers().values().stream()
+                .anyMatch(state ->
+                        state instanceof NoQuorum peer && peer.cluster().contains(identity.memberId()));
+        if (hasRunningPeer || restore == null || restore == BackupConfig.Restore.NEVER || isReplica || isStandby) {
+            return start;
+        }
+        Backup archive = evidence.archive();
+        Evidence.Log log = evidence.data().log();
+        if (archive == null || log == null) {
+            return log == null ? new ReadLog() : new ReadArchive();
+        }
+        List<History> current =
+                archive.histories().stream().filter(History::isCurrent).toList();
+        boolean outdated = current.stream()
+                .allMatch(branch -> branch.end().term() > log.currentTerm()
+                        || (branch.end().term() == log.currentTerm()
+                                && branch.voters().size() == 1
+                                && isAhead(branch.end(), log.end())));
+        return outdated && !current.isEmpty()
+                ? new Wait("it has revision " + log.end().revision() + ", but the backup has later changes, up to "
+                        + current.getLast().description()
+                        + ". Start a member that has them, or empty the directory to join or restore."
+                        + " To continue from this member's data instead, restart it with --force-new-cluster")
+                : start;
+    }
+
+    /** Such a member keeps the part of a snapshot that it has downloaded, unless its cluster is evidently gone. */
+    private StartAction withoutState(Evidence evidence, @Nullable Quorum quorum) {
+        if (quorum == null && isNewForce(evidence)) {
+            return refuseToForceNothing();
+        }
+        boolean gone = otherNames().allMatch(peer -> {
+            PeerState state = stateOf(initial.members().get(peer), evidence);
+            return state instanceof Empty || state instanceof Joining;
+        });
+        return quorum != null || gone ? new Discard() : new Start(false, "");
+    }
+
+    private boolean isNewForce(Evidence evidence) {
+        return force.equals("true") && !evidence.data().forceHandled();
+    }
+
+    private static StartAction refuseToForceNothing() {
+        return new Refuse(
+                "--force-new-cluster needs a member with data, and this one has none. Remove the flag. The member"
+                        + " then joins its cluster, or once all voters are empty, they restore the backup or start empty");
+    }
+
+    private StartAction whenForced(Evidence evidence) {
+        if (!isAuto && restore == null && force.equals("true")) {
+            return new Force(List.of());
+        }
+        Evidence.Log log = evidence.data().log();
+        if (log == null) {
+            return new ReadLog();
+        }
+        Volume.Position own = log.end();
+        Backup archive = evidence.archive();
+        if (restore != null && archive == null) {
+            return new ReadArchive();
+        }
+        List<History> ahead = archive == null
+                ? List.of()
+                : archive.histories().stream()
+                        .filter(branch -> branch.isCurrent() && isAhead(branch.end(), own))
+                        .toList();
+        List<String> losses = new ArrayList<>();
+        evidence.peers().forEach((url, state) -> {
+            if (state instanceof NoQuorum peer
+                    && isAhead(peer.applied(), own)
+                    && peer.applied().revision() > own.revision()) {
+                losses.add("The member at " + url + " has revision "
+                        + peer.applied().revision() + "; force that one instead.");
+            }
+        });
+        if (archive != null && archive.exists() && !archive.error().isEmpty()) {
+            losses.add("The backup may have later changes, but cannot be read: " + archive.error() + ".");
+        }
+        ahead.forEach(branch ->
+                losses.add("The backup has later changes, up to " + branch.description() + ". To restore it instead, "
+                        + (isAuto
+                                ? "remove the flag, empty this member too, and start all voters with --backup-restore=always."
+                                : "run 'nightjar backup restore'.")));
+        // The index grows with the forced entry, so that this value is never valid again.
+        String confirmation = "at-" + own.index();
+        if (force.equals(confirmation) || (losses.isEmpty() && isNewForce(evidence))) {
+            return new Force(ahead);
+        }
+        String advice = losses.isEmpty()
+                ? "To force a new cluster again"
+                : "--force-new-cluster would continue from revision " + own.revision() + " of this member. "
+                        + String.join(" ", losses) + " To lose those changes";
+        advice += ", set --force-new-cluster=" + confirmation;
+        return isNewForce(evidence) ? new Refuse(advice) : new Start(false, "this value has been used. " + advice);
+    }
+
+    /** Raft's comparison of logs. A log that is not behind a committed entry contains it. */
+    private static boolean isAhead(Volume.Position committed, Volume.Position own) {
+        return committed.term() > own.term()
+                || (committed.index() > own.index() && (committed.term() == 0 || committed.term() == own.term()));
+    }
+
+    // ---- An empty member
+
+    private StartAction whenEmpty(Evidence evidence) {
+        if (otherNames().findAny().isEmpty() && (isReplica || initial.members().isEmpty())) {
+            return new Refuse("--initial-cluster must list the voters of the cluster");
+        }
+        if (!isReplica && !initial.members().containsKey(name)) {
+            return new Refuse(
+                    "--initial-cluster does not list " + name + ", so the listed members could form a second cluster"
+                            + " without it. Add it to the list of all members. With the Helm chart, set replicaCount instead of using kubectl scale");
+        }
+        Set<ServerUrl> urls = new LinkedHashSet<>(listedUrls());
+        urls.addAll(evidence.callers());
+        if (!evidence.peers().keySet().containsAll(urls)) {
+            return new Probe(urls);
+        }
+        Quorum quorum = findQuorum(evidence);
+        if (quorum != null) {
+            return new Join(quorum);
+        } else if (isNewForce(evidence)) {
+            return refuseToForceNothing();
+        }
+        String obstacle = findObstacle(evidence);
+        if (obstacle != null) {
+            return new Wait(obstacle);
+        }
+        if (!evidence.hasListened()) {
+            return new Wait("listening for members that are not in --initial-cluster");
+        }
+        if (!evidence.peers().keySet().containsAll(ownUrls)) {
+            return probeAlso(evidence, ownUrls);
+        }
+        // No response is acceptable, because a member behind NAT may be unable to reach itself.
+        PeerState self = stateOf(ownUrls, evidence);
+        if (self instanceof NoQuorum
+                || (self instanceof Empty empty && !empty.nonce().equals(nonce))) {
+            return new Wait("another process has this member's peer URL");
+        }
+        return restore == null || restore == BackupConfig.Restore.NEVER || isStandby
+                ? form(evidence)
+                : fromArchive(evidence);
+    }
+
+    /** Returns why this member can neither form nor restore a cluster, or null. */
+    private @Nullable String findObstacle(Evidence evidence) {
+        List<String> obstacles = new ArrayList<>();
+        otherNames().forEach(peer -> {
+            PeerState state = stateOf(initial.members().get(peer), evidence);
+            if (!(state instanceof Empty empty)) {
+                obstacles.add(peer + " " + state.describe());
+            } else if (!empty.fingerprint().equals(JoinProtocol.fingerprint(initial, peer))) {
+                obstacles.add(peer + " is empty, but has another --name, --initial-cluster or --initial-cluster-token");
+            }
+        });
+        for (ServerUrl caller : evidence.callers()) {
+            PeerState state = stateOf(List.of(caller), evidence);
+            boolean isVoter = state instanceof NoQuorum peer
+                    && hasThisMember(peer.cluster())
+                    && !peer.cluster().isReplicaUrl(caller);
+            if (!listedUrls().contains(caller) && (isVoter || state instanceof Silent)) {
+                obstacles.add(caller + ", which dials this member, " + state.describe());
+            }
+        }
+        if (!obstacles.isEmpty()) {
+            boolean hasSurvivor = evidence.peers().values().stream().anyMatch(NoQuorum.class::isInstance);
+            return "joining needs a quorum, and a new cluster needs all initial members to be reachable and empty: "
+                    + String.join("; ", obstacles) + (hasSurvivor ? ". " + LOST_QUORUM : "");
+        }
+        String other = findOnVolumes(evidence, evidence.data().otherData(), Empty::otherData);
+        if (other != null && !isStandby) {
+            return other
+                    + ", outside its --data-dir. To continue with that data, migrate it or make it the data directory."
+                    + " Otherwise rename its subdirectory member. Then restart that member";
+        }
+        String first = initial.members().firstKey();
+        return first.equals(name) && !isReplica
+                ? null
+                : "all initial members are empty, and " + first + " has yet to bootstrap the cluster as a voter";
+    }
+
+    private @Nullable String findOnVolumes(Evidence evidence, String own, Function<Empty, String> ofPeer) {
+        Stream<String> ofPeers = otherNames()
+                .map(peer -> stateOf(initial.members().get(peer), evidence) instanceof Empty empty
+                                && !ofPeer.apply(empty).isEmpty()
+                        ? peer + " has data in " + ofPeer.apply(empty)
+                        : "");
+        return Stream.concat(Stream.of(own.isEmpty() ? "" : name + " has data in " + own), ofPeers)
+                .filter(text -> !text.isEmpty())
+                .findFirst()
+                .orElse(null);
+    }
+
+    private StartAction form(Evidence evidence) {
+        String removed = findOnVolumes(evidence, evidence.data().removedData(), Empty::removedData);
+        String replica = findReplicaAhead(evidence, 1);
+        if (!isStandby && removed != null) {
+            return new Wait(
+                    "a new cluster would be empty, but " + removed
+                            + " from before its removal. Rename that directory to member to continue with it, or delete it. Then restart that member");
+        } else if (!isStandby && replica != null) {
+            return new Wait("a new cluster would be empty, but " + replica
+                    + ". To keep its data, restart it with --force-new-cluster instead of --read-replica, save a snapshot and restore that."
+                    + " Otherwise stop it and empty its data directory");
+        }
+        return new Form();
+    }
+
+    private @Nullable String findReplicaAhead(Evidence evidence, long revision) {
+        for (ServerUrl caller : evidence.callers()) {
+            if (evidence.peers().get(caller) instanceof NoQuorum peer
+                    && hasThisMember(peer.cluster())
+                    && peer.applied().revision() > revision) {
+                return "the read replica at " + caller + " has revision "
+                        + peer.applied().revision();
+            }
+        }
+        return null;
+    }
+
+    // ---- The archive
+
+    private StartAction fromArchive(Evidence evidence) {
+        Backup archive = evidence.archive();
+        if (archive == null) {
+            return new ReadArchive();
+        }
+        if (restore == BackupConfig.Restore.UNSET) {
+            String found = archive.exists() && !archive.error().isEmpty()
+                    ? "cannot be read: " + archive.error()
+                    : "holds a backup";
+            return !archive.exists()
+                            || (archive.error().isEmpty() && archive.histories().isEmpty())
+                    ? form(evidence)
+                    : new Refuse("all members are empty, but --backup-url " + found
+                            + ". Set --backup-restore=always to restore it, or --backup-restore=never to start empty");
+        } else if (!archive.error().isEmpty()) {
+            return new Refuse("cannot restore the backup: " + archive.error());
+        } else if (archive.histories().isEmpty()) {
+            return restore == BackupConfig.Restore.IF_EXISTS && history.isEmpty()
+                    ? form(evidence)
+                    : new Refuse(
+                            "cannot restore the backup: --backup-url holds no backup. Correct it, or set --backup-restore=never to start empty");
+        }
+        for (History branch : archive.histories()) {
+            if (branch.name().equals(history)) {
+                return restore(evidence, branch, true);
+            }
+        }
+        List<History> current =
+                archive.histories().stream().filter(History::isCurrent).toList();
+        if (!history.isEmpty() && !wasHistoryUsed(archive)) {
+            return refuseToChoose("--backup-restore-history names no history of the archive", archive);
+        }
+        return current.size() == 1
+                ? restore(evidence, current.getFirst(), false)
+                : refuseToChoose("the archive holds more than one history", archive);
+    }
+
+    private boolean wasHistoryUsed(Backup archive) {
+        return archive.histories().stream()
+                .filter(History::isCurrent)
+                .flatMap(branch -> branch.epochs().stream())
+                .anyMatch(epoch -> history.startsWith(epoch + "/"));
+    }
+
+    private static StartAction refuseToChoose(String problem, Backup archive) {
+        return new Refuse("cannot restore the backup: " + problem + ". Choose one: "
+                + archive.histories().stream()
+                        .map(branch -> choice(branch) + " for " + branch.description())
+                        .collect(Collectors.joining(", or "))
+                + ". The Helm chart's value is backup.history");
+    }
+
+    private static String choice(History branch) {
+        return "--backup-restore-history=" + branch.name();
+    }
+
+    /** @param chosen whether the operator has named this branch, and so has declared its other members lost */
+    private StartAction restore(Evidence evidence, History branch, boolean chosen) {
+        Set<ServerUrl> known = new HashSet<>(listedUrls());
+        known.addAll(ownUrls);
+        List<List<ServerUrl>> unlisted = branch.voters().stream()
+                .filter(urls -> Collections.disjoint(urls, known))
+                .toList();
+        List<ServerUrl> urls = unlisted.stream().flatMap(List::stream).toList();
+        if (!evidence.peers().keySet().containsAll(urls)) {
+            return probeAlso(evidence, urls);
+        }
+        // Silence is expected of a cluster at other addresses, which this one is meant to replace.
+        boolean wasMember = unlisted.size() < branch.voters().size();
+        List<String> obstacles = new ArrayList<>();
+        for (List<ServerUrl> voter : unlisted) {
+            PeerState state = stateOf(voter, evidence);
+            if (state instanceof Quorum) {
+                return new Wait("the cluster of the backup is running: its voter " + voter.getFirst() + " has a quorum."
+                        + " Stop that cluster, or give this one another --backup-url");
+            } else if (state instanceof Silent ? wasMember : !(state instanceof Empty)) {
+                obstacles.add(
+                        "its voter " + voter.getFirst() + " is not in --initial-cluster, and " + state.describe());
+            }
+        }
+        String replica = findReplicaAhead(evidence, branch.end().revision());
+        if (replica != null) {
+            obstacles.add(replica
+                    + ", which it serves if it is restarted with --force-new-cluster instead of --read-replica");
+        }
+        return chosen || obstacles.isEmpty()
+                ? new Restore(branch)
+                : new Wait("the cluster of the backup may have more than " + branch.description() + ": "
+                        + String.join("; ", obstacles) + ". Start its members, or if they are lost, set "
+                        + choice(branch)
+                        + " and restart this member. The Helm chart's value is backup.history");
+    }
+
+    // ---- Peers
+
+    private Stream<String> otherNames() {
+        return initial.members().keySet().stream().filter(peer -> !peer.equals(name));
+    }
+
+    private Set<ServerUrl> listedUrls() {
+        return new LinkedHashSet<>(initial.peerUrlsExcept(name));
+    }
+
+    private static StartAction probeAlso(Evidence evidence, List<ServerUrl> more) {
+        Set<ServerUrl> urls = new LinkedHashSet<>(evidence.peers().keySet());
+        urls.addAll(more);
+        return new Probe(urls);
+    }
+
+    /** Returns a quorum of listed members, or of others that count this member's address among theirs. */
+    private @Nullable Quorum findQuorum(Evidence evidence) {
+        for (Map.Entry<ServerUrl, PeerState> peer : evidence.peers().entrySet()) {
+            if (peer.getValue() instanceof Quorum quorum
+                    && (listedUrls().contains(peer.getKey()) || hasThisMember(quorum.cluster()))) {
+                return quorum;
+            }
+        }
+        return null;
+    }
+
+    private boolean hasThisMember(MembersClient.Cluster cluster) {
+        List<String> own = ServerUrl.toStrings(ownUrls);
+        return cluster.members().stream().anyMatch(member -> !Collections.disjoint(member.getPeerURLsList(), own));
+    }
+
+    /** Returns the first response from any URL of a member. */
+    private static PeerState stateOf(@Nullable List<ServerUrl> urls, Evidence evidence) {
+        return Objects.requireNonNull(urls).stream()
+                .map(url -> evidence.peers().getOrDefault(url, Silent.TIMEOUT))
+                .min(Comparator.comparing(Silent.class::isInstance))
+                .orElse(Silent.TIMEOUT);
+    }
+}
