@@ -1,4 +1,5 @@
-# The names follow Bitnami's etcd chart. values.schema.json rejects names that are not listed here.
+# The names follow Bitnami's etcd chart. Names that are not listed here are rejected, except in a dependency, whose
+# parent may keep values of its own here: see templates/unknown-values.yaml.
 
 # The number of voters. Change it with Helm, not with kubectl scale, which does not remove members.
 replicaCount: 3

@@ -64,7 +64,7 @@
 {{- range .Values.extraEnvVars }}
 {{- $flag := regexReplaceAll "^(ETCD|NIGHTJAR)_" .name "--" | lower | replace "_" "-" }}
 {{- if regexMatch (printf "(?m)^%s(=|$)" (regexQuoteMeta $flag)) $flags }}
-{{- fail (printf "extraEnvVars cannot set %s, because the chart sets %s" .name $flag) }}
+{{- fail (printf "extraEnvVars cannot set %s, because the chart sets %s: remove it, and use the chart's values" .name $flag) }}
 {{- end }}
 {{- end }}
 {{- if hasKey .Values.podAnnotations "force-new-cluster" }}

@@ -56,6 +56,8 @@ class ChartTest {
         readReplicas.replicaCount=33                                | maximum
         auth.rbac.rootPasword=x                                     | rootPasword
         auth.peer.useAutoTLS=true                                   | useAutoTLS
+        persistence.storageclass=fast                               | 'persistence.storageclass'
+        service.port=2379                                           | 'service.port'
         backup.restore=sometimes                                    | if-exists
         backup.restore=always                                       | needs backup.url
         autoCompactionMode=revision                                 | number of revisions
