@@ -7,8 +7,12 @@ if [ -z "${INSTALLED_VOTERS-}" ]; then
   exit 0
 fi
 
+get() { # get POD PATH [OPTION]
+  curl --silent --noproxy '*' --max-time 3 ${3:+"$3"} "http://$1.$DOMAIN:2381/$2"
+}
+
 probe() { # probe ORDINAL PATH
-  curl --fail --silent --noproxy '*' --max-time 3 --output /dev/null "http://$NAME-$1.$DOMAIN:2381/$2"
+  get "$NAME-$1" "$2" --fail >/dev/null
 }
 
 # Sets $members, and $endpoint to a voter that stays and has a quorum.
@@ -30,14 +34,14 @@ surplus_ids() { # surplus_ids STATEFULSET SIZE
   done
 }
 
-# Prints the ordinals of the surplus voters that pass a probe. A removed member has closed its ports, and passes none.
+# Prints the ordinals of the surplus voters that pass a probe, and have not been removed.
 surplus_passing() { # surplus_passing PATH
   for ordinal in "$VOTERS" $(seq $((VOTERS + 1)) $((INSTALLED_VOTERS - 1))); do
-    if probe "$ordinal" "$1"; then echo "$ordinal"; fi
+    if probe "$ordinal" "$1" && ! get "$NAME-$ordinal" readyz | grep -q 'this member was removed'; then echo "$ordinal"; fi
   done
 }
 
-# Shorter than the liveness probe takes to restart a removed member, which would then join again.
+# A removed member of release 0.4.0 closes its ports. This is shorter than its liveness probe takes to restart it.
 deadline=$(($(date +%s) + 30))
 overdue=false
 
@@ -56,7 +60,7 @@ while :; do
     exit 0
   fi
   removed=false
-  # A member that is removed while it joins exits, and its restart would join again, so it gets time to finish.
+  # A joining member gets time to finish: one of release 0.4.0 exits if it is removed, and its restart would join again.
   if $overdue || [ "$running" = "$(surplus_passing readyz)" ]; then
     for id in $surplus; do
       if ctl "$endpoint" member remove "$id"; then removed=true; fi
@@ -64,7 +68,7 @@ while :; do
   fi
   if ! $removed && $overdue; then
     echo "Cannot remove the surplus members: those that stay need a quorum, and this Job needs their credentials."
-    echo "Repair the cluster with an unchanged replicaCount first."
+    echo "Repair the cluster with an unchanged replicaCount first. A removed member joins again once you delete its pod."
     exit 1
   fi
   sleep 1

@@ -147,14 +147,10 @@ class KubernetesTest {
                 .hasMessageContaining("would start an empty cluster");
 
         // The survivor is the leader, because a follower may lack the last writes.
-        String survivor = voters(workload).stream()
-                .filter(voter -> voter.contains(" nightjar-1,"))
-                .findFirst()
-                .orElseThrow();
         namespace.await(
                 "nightjar-1",
                 "etcdctl --endpoints=nightjar-{0,1,2}.nightjar-headless:2379 move-leader "
-                        + survivor.substring(0, survivor.indexOf(',')));
+                        + memberId(workload, "nightjar-1"));
         namespace.kubectl("delete", "pods", "nightjar-0", "nightjar-2");
         assertThatThrownBy(() -> upgrade("replicaCount=1")).hasMessageContaining("Cannot remove the surplus members");
         upgrade("replicaCount=3,networkPolicy.enabled=true");
@@ -184,6 +180,28 @@ class KubernetesTest {
         assertThat(namespace.exec(
                         "admin", TLS + " etcdctl --user=root:second get " + written.substring(0, written.indexOf('='))))
                 .isNotEmpty();
+    }
+
+    @Test
+    void removed_member_stays_idle_until_its_pod_is_deleted() {
+        install("persistence.enabled=false");
+        Workload workload = new Workload(namespace, "workload", PLAINTEXT);
+        check(workload, 3);
+        List<String> containers = containers();
+        String id = memberId(workload, "nightjar-2");
+
+        // The removal of the leader can succeed although the call fails.
+        namespace.await("nightjar-0", "etcdctl member remove " + id + "; etcdctl member list | wc -l | grep -x 2");
+        namespace.await("nightjar-2", "curl -s localhost:2381/readyz | grep 'this member was removed'");
+        namespace.kubectl("wait", "--for=condition=Ready=false", "pod/nightjar-2", "--timeout=4m");
+
+        namespace.exec("nightjar-2", "curl --fail --silent localhost:2381/livez");
+        assertThat(containers()).isEqualTo(containers);
+        assertThat(voters(workload)).hasSize(2);
+
+        namespace.kubectl("delete", "pod/nightjar-2");
+        check(workload, 3);
+        assertThat(memberId(workload, "nightjar-2")).isNotEqualTo(id);
     }
 
     @Test
@@ -252,6 +270,14 @@ class KubernetesTest {
                 .lines()
                 .filter(line -> line.endsWith(", false"))
                 .toList();
+    }
+
+    private static String memberId(Workload workload, String pod) {
+        String member = voters(workload).stream()
+                .filter(voter -> voter.contains(" " + pod + ","))
+                .findFirst()
+                .orElseThrow();
+        return member.substring(0, member.indexOf(',')).strip();
     }
 
     private List<String> containers() {
