@@ -15,7 +15,8 @@ image:
 # imageRegistry, imagePullSecrets, defaultStorageClass and storageClass are used.
 global: {}
 
-# These three are part of the members' addresses, and cannot change after the installation.
+# These three are part of the members' addresses, and cannot change after the installation. Only clusterDomain can be
+# corrected, until the members have formed a cluster.
 nameOverride: ""
 fullnameOverride: ""
 clusterDomain: cluster.local
@@ -44,7 +45,7 @@ auth:
       extraDnsNames: []
   # Mutual TLS between members. Without existingSecret or certManager, Helm generates a certificate for ten years.
   peer:
-    secureTransport: true # cannot change after the installation
+    secureTransport: true # cannot change once the members have formed a cluster
     # The certificate must be valid for *.FULLNAME-headless.NAMESPACE.svc.CLUSTER_DOMAIN, as a server and as a client.
     # Use a CA that issues nothing else: any of its certificates with that name has full access to the data.
     existingSecret: ""

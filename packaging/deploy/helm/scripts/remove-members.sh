@@ -1,5 +1,6 @@
 # shellcheck shell=sh
 # Removes the members whose pods the upgrade is about to delete. The server rejects a removal that would cost the quorum.
+# A release whose members are all empty has no cluster, and may lose pods or change its peer URLs without a quorum.
 # INSTALLED_* come from the ConfigMap, which the upgrade has not changed yet.
 
 if [ -z "${INSTALLED_VOTERS-}" ]; then
@@ -41,6 +42,53 @@ surplus_passing() { # surplus_passing PATH
   done
 }
 
+# Prints the first pod that may have data, and the remedy.
+find_data() {
+  # The result of the template's lookups expires, because a rollback runs this Job as it was rendered.
+  if [ "$(date +%s)" -ge "$UNUSED_PODS_EXPIRY" ]; then UNUSED_PODS=; fi
+  # The installed number of read replicas is unknown, so this tries one more than the upgrade keeps.
+  for pod in $(seq -f "$NAME-%g" 0 $((INSTALLED_VOTERS - 1))) $(seq -f "$NAME-replica-%g" 0 "$READ_REPLICAS"); do
+    case $(get "$pod" readyz) in
+      *"this member is empty: bootstrapping"*) ;;
+      *"this member is empty"*) continue ;;
+    esac
+    if get "$pod" livez >/dev/null; then
+      echo "$pod is not empty, so the release has formed a cluster."
+      return
+    fi
+    case $pod in "$NAME"-replica-*) continue ;; esac
+    case " $UNUSED_PODS " in *" $pod "*) continue ;; esac
+    echo "$pod.$DOMAIN does not respond, and may have data. Check clusterDomain, and get that pod running."
+    return
+  done
+}
+
+explain_restart() {
+  echo "Members read their settings only at start, and Kubernetes does not replace pods that are not ready. After the upgrade, run:"
+  echo "  kubectl --namespace $NAMESPACE delete pods --selector $SELECTOR"
+}
+
+# Ends the Job, with success only if the release has no data.
+finish_without_quorum() { # finish_without_quorum REFUSAL_LINE...
+  obstacle=$(find_data)
+  if [ -z "$obstacle" ]; then
+    echo "The members are empty, so the upgrade may correct the release."
+    explain_restart
+    exit 0
+  fi
+  printf '%s\n' "$@" "$obstacle"
+  echo "To discard all data instead, uninstall the release, run this command, and install it again:"
+  echo "  kubectl --namespace $NAMESPACE delete pvc --selector $SELECTOR"
+  exit 1
+}
+
+if [ "${INSTALLED_MEMBERS%%,*}" != "$FIRST_MEMBER" ]; then
+  sleep 30 # lets new pods start, and bootstrap a cluster if they can
+  finish_without_quorum \
+    "Cannot change clusterDomain or auth.peer.secureTransport, because members store their peer URLs." \
+    "Keep the values that give ${INSTALLED_MEMBERS%%,*}, or migrate the data to a new release."
+fi
+
 # A removed member of release 0.4.0 closes its ports. This is shorter than its liveness probe takes to restart it.
 deadline=$(($(date +%s) + 30))
 overdue=false
@@ -67,9 +115,9 @@ while :; do
     done
   fi
   if ! $removed && $overdue; then
-    echo "Cannot remove the surplus members: those that stay need a quorum, and this Job needs their credentials."
-    echo "Repair the cluster with an unchanged replicaCount first. A removed member joins again once you delete its pod."
-    exit 1
+    finish_without_quorum \
+      "Cannot remove the surplus members: those that stay need a quorum, and this Job needs their credentials." \
+      "Repair the cluster with an unchanged replicaCount first. A removed member joins again once you delete its pod."
   fi
   sleep 1
 done

@@ -35,6 +35,11 @@ app.kubernetes.io/component: {{ . }}
 {{- end }}
 {{- end }}
 
+{{/* Selects the members' pods and claims on the command line of kubectl. */}}
+{{- define "nightjar.selectorOption" -}}
+app.kubernetes.io/name={{ include "nightjar.name" . }},app.kubernetes.io/instance={{ .Release.Name }}
+{{- end }}
+
 {{/* Takes (list ROOT NAME [LABELS]). */}}
 {{- define "nightjar.metadata" -}}
 {{- $root := first . }}

@@ -9,7 +9,7 @@ metadata:
   annotations:
     helm.sh/hook: pre-upgrade,pre-rollback
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-    helm.sh/hook-output-log-policy: hook-failed
+    helm.sh/hook-output-log-policy: hook-succeeded,hook-failed
 spec:
   backoffLimit: 0
   activeDeadlineSeconds: 280 # a pod that starts after Helm has given up must not remove members
@@ -46,9 +46,15 @@ containers:
         {{- .Files.Get "scripts/client.sh" | trim | nindent 8 }}
         {{- .Files.Get (printf "scripts/%s.sh" $script) | trim | nindent 8 }}
     env:
+      {{- $unused := include "nightjar.unusedPods" . }}
       {{- range $name, $value := dict
         "NAME" (include "nightjar.fullname" .)
         "DOMAIN" (include "nightjar.domain" .)
+        "NAMESPACE" .Release.Namespace
+        "SELECTOR" (include "nightjar.selectorOption" .)
+        "FIRST_MEMBER" (include "nightjar.initialCluster" . | splitList "," | first)
+        "UNUSED_PODS" $unused
+        "UNUSED_PODS_EXPIRY" (empty $unused | ternary "0" (now | dateModify "15m" | unixEpoch))
         "SCHEME" (include "nightjar.clientScheme" .)
         "SERVICE_URL" (include "nightjar.serviceUrl" .)
         "AUTHENTICATION" (include "nightjar.authentication" .)

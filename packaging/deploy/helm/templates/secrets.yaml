@@ -26,12 +26,16 @@ metadata:
     helm.sh/resource-policy: keep
 type: kubernetes.io/tls
 data:
-  {{- with (lookup "v1" "Secret" .Release.Namespace $name).data }}
-  {{- toYaml . | nindent 2 }}
+  {{- $host := print "*." (include "nightjar.domain" .) }}
+  {{- $installed := (lookup "v1" "Secret" .Release.Namespace $name).data | default dict }}
+  {{- /* Helm cannot parse a certificate. In DER, a name follows its length, which rules out a longer name with this prefix. */}}
+  {{- $der := regexReplaceAll `(?s)-----BEGIN CERTIFICATE-----|-----END.*|\s` (get $installed "tls.crt" | b64dec) "" | b64dec }}
+  {{- if contains (printf "%02x%x" (len $host) $host) (printf "%x" $der) }}
+  {{- toYaml $installed | nindent 2 }}
   {{- else }}
   {{- /* The CA's key is discarded, so this is the only certificate that it ever issues. */}}
   {{- $ca := genCA "nightjar-peer-ca" 3650 }}
-  {{- $certificate := genSignedCert "nightjar-peer" nil (list (print "*." (include "nightjar.domain" .))) 3650 $ca }}
+  {{- $certificate := genSignedCert "nightjar-peer" nil (list $host) 3650 $ca }}
   ca.crt: {{ b64enc $ca.Cert }}
   tls.crt: {{ b64enc $certificate.Cert }}
   tls.key: {{ b64enc $certificate.Key }}

@@ -71,9 +71,12 @@
 {{- fail "force-new-cluster in podAnnotations would split the cluster; annotate one pod instead" }}
 {{- end }}
 
-{{- with (lookup "v1" "ConfigMap" .Release.Namespace (print (include "nightjar.fullname" .) "-cluster")).data }}
-{{- if not (hasPrefix (splitList "," .MEMBERS | first) (include "nightjar.initialCluster" $)) }}
-{{- fail "auth.peer.secureTransport and clusterDomain cannot change, because the members store their peer URLs" }}
+{{- with include "nightjar.installedMembers" . | splitList "," | first }}
+{{- /* Without a ready pod, the hook checks that the members are empty. */}}
+{{- if and (not (hasPrefix . (include "nightjar.initialCluster" $))) (include "nightjar.hasReadyPod" $) }}
+{{- fail (print "auth.peer.secureTransport and clusterDomain cannot change, because the members store their peer URLs. "
+  "Keep the values that give " . ", or migrate the data to a new release. To discard all data instead, uninstall the release, "
+  "run 'kubectl --namespace " $.Release.Namespace " delete pvc --selector " (include "nightjar.selectorOption" $) "', and install it again") }}
 {{- end }}
 {{- else }}
 {{- /* An alias changes the chart's name, so other copies of the chart in this release do not match. */}}
@@ -81,7 +84,7 @@
 {{- if and (dig "data" "MEMBERS" "" .)
   (eq (dig "labels" "app.kubernetes.io/instance" "" .metadata) $.Release.Name)
   (regexMatch (printf "^%s-[0-9]+[.]" $.Chart.Name) (dig "labels" "helm.sh/chart" "" .metadata)) }}
-{{- fail "nameOverride and fullnameOverride cannot change: the new name would start an empty cluster" }}
+{{- fail "nameOverride and fullnameOverride cannot change: the new name would start an empty cluster. Keep the installed name, or migrate the data to a new release" }}
 {{- end }}
 {{- end }}
 {{- end }}

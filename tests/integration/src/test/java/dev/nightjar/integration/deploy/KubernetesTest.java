@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Runs the Helm chart and the plain manifest in the cluster of {@code KUBECONFIG}, which must have the image.
- * One node is enough. The tests claim twelve volumes in all, and use the cluster only through its API server.
+ * One node is enough. The tests claim fourteen volumes in all, and use the cluster only through its API server.
  */
 @Tag("containers")
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
@@ -205,6 +205,36 @@ class KubernetesTest {
     }
 
     @Test
+    void first_installation_with_a_wrong_domain_and_too_many_voters_can_be_corrected(@TempDir Path directory)
+            throws IOException {
+        // The third pod is never scheduled, because its claim is never bound.
+        apply(directory, """
+            apiVersion: v1
+            kind: PersistentVolumeClaim
+            metadata: {name: data-nightjar-2}
+            spec: {storageClassName: missing, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+            """);
+        startInstallation("clusterDomain=wrong.invalid");
+
+        for (String correction : List.of("clusterDomain=cluster.local", "replicaCount=2")) {
+            awaitEmpty("nightjar-0");
+            awaitEmpty("nightjar-1");
+            assertThat(namespace.helm("upgrade", Helm.CHART, "--reuse-values", "--set=" + correction))
+                    .contains("delete pods --selector");
+            namespace.kubectl("delete", "pods", MEMBERS);
+        }
+
+        check(new Workload(namespace, "workload", PLAINTEXT), 2);
+        assertThatThrownBy(() -> upgrade("clusterDomain=wrong.invalid")).hasMessageContaining("store their peer URLs");
+    }
+
+    private void awaitEmpty(String pod) {
+        namespace.kubectl("wait", "--for=create", "pod/" + pod, "--timeout=4m");
+        namespace.kubectl("wait", "--for=jsonpath={.status.phase}=Running", "pod/" + pod, "--timeout=4m");
+        namespace.await(pod, "curl -s localhost:2381/readyz | grep 'this member is empty'");
+    }
+
+    @Test
     void hook_succeeds_before_the_first_installation_as_under_argo_cd(@TempDir Path directory) throws IOException {
         apply(
                 directory,
@@ -234,8 +264,13 @@ class KubernetesTest {
         namespace.kubectl("apply", "--filename=" + Files.writeString(directory.resolve("manifest.yaml"), manifest));
     }
 
-    /** Installs three members that fit a small node and start quickly. */
     private void install(String values) {
+        startInstallation(values);
+        namespace.awaitRollout("nightjar", 3);
+    }
+
+    /** Installs three members that fit a small node and start quickly. */
+    private void startInstallation(String values) {
         namespace.helm(
                 "install",
                 Helm.CHART,
@@ -244,7 +279,6 @@ class KubernetesTest {
                 "--set=resources.requests.cpu=10m,resources.requests.memory=256Mi,minReadySeconds=0",
                 "--set-string=extraEnvVars[0].name=NIGHTJAR_JAVA_OPTS,extraEnvVars[0].value=-XX:TieredStopAtLevel=1",
                 "--set-string=extraEnvVars[1].name=ETCD_BCRYPT_COST,extraEnvVars[1].value=4");
-        namespace.awaitRollout("nightjar", 3);
     }
 
     private String image() {

@@ -1,0 +1,45 @@
+# shellcheck shell=sh disable=SC2034
+# Runs before remove-members.sh in RemoveMembersScriptTest, and replaces the members and the clock with files in the
+# working directory. STATES has the state of each installed voter: ready, empty, bootstrapping, stuck (data but no
+# quorum), silent, or old (ready, and silent once removed, as in release 0.4.0).
+set -eu
+
+NAME=n NAMESPACE=space SELECTOR=app=n DOMAIN=domain SCHEME=http INSTALLED_SCHEME=http READ_REPLICAS=0
+FIRST_MEMBER=n-0=https://n-0.domain:2380
+INSTALLED_MEMBERS=n-0=https://n-0.${OLD_DOMAIN:-domain}:2380,others
+: "${UNUSED_PODS=}" "${UNUSED_PODS_EXPIRY=900}"
+INSTALLED_VOTERS=0
+for state in $STATES; do
+  echo "$state" >"n-$INSTALLED_VOTERS"
+  INSTALLED_VOTERS=$((INSTALLED_VOTERS + 1))
+done
+
+echo 0 >clock
+date() { cat clock; }
+sleep() { now=$(($(date) + $1)) && echo "$now" >clock; }
+
+curl() {
+  for url; do :; done
+  host=${url#http://}
+  case $(cat "${host%%.*}" 2>/dev/null || echo silent):${url#*:2381/} in
+    silent:*) return 7 ;;
+    *:livez | ready:* | old:*) echo ok && return ;;
+    stuck:*) return 28 ;;
+    empty:*) echo "this member is empty: joining needs a quorum" ;;
+    bootstrapping:*) echo "this member is empty: bootstrapping the cluster" ;;
+    removed:*) echo "this member was removed" ;;
+  esac
+  case $* in *--fail*) return 22 ;; esac
+}
+
+ctl() {
+  if [ "$3" = list ]; then
+    grep -l -x -e ready -e old n-* | sed 's|n-\(.*\)|\1, started, &, https://&.domain:2380, , false|'
+  else
+    if grep -q old "n-$4"; then echo silent; else echo removed; fi >state
+    mv state "n-$4"
+    echo "Removed $4 at $(date) s."
+  fi
+}
+
+trap 'echo "Ended at $(date) s."' EXIT
