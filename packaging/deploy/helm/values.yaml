@@ -23,12 +23,13 @@ clusterDomain: cluster.local
 
 auth:
   # Any of create, rootPassword and existingSecret enables authentication. Once it is enabled, these values neither
-  # disable it nor change the password.
+  # disable it nor change the password, except with resetRootPassword.
   rbac:
     create: false # generates a password if none is given
     rootPassword: ""
     existingSecret: ""
     existingSecretPasswordKey: etcd-root-password
+    resetRootPassword: false # sets root's password to the Secret's when a member starts; for a password that was lost
   # Either existingSecret or certManager enables TLS for clients.
   client:
     secureTransport: false # fails unless one of them is set
@@ -66,6 +67,8 @@ backup:
   interval: 5s
   retention: 7d
   restore: if-exists # when all voters are empty: never, if-exists or always
+  history: "" # the history to restore, if the log of the first voter asks for one; applies once
+  bumpRevision: "" # what a restore adds to the revision; by default, enough to exceed the lost changes
 
 # Makes a new release a read-only standby of an etcd or Nightjar cluster, until it is promoted. Users and passwords come
 # from the source, so auth.rbac must be unset. A standby never restores a backup.

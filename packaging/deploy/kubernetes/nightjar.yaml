@@ -163,7 +163,7 @@ spec:
                   fieldPath: metadata.namespace
             - name: ETCD_INITIAL_CLUSTER_STATE # unlike a flag, this yields to NIGHTJAR_INITIAL_CLUSTER_STATE
               value: auto
-            - name: ETCD_FORCE_NEW_CLUSTER # from an annotation, so that it applies to one pod and ends with it
+            - name: ETCD_FORCE_NEW_CLUSTER # from an annotation, so that it applies to one pod
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.annotations['force-new-cluster']

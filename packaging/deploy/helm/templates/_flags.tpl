@@ -40,6 +40,9 @@
 {{- end }}
 {{- if include "nightjar.authentication" $root }}
 --root-password-file=/etc/nightjar/auth/password
+{{- if $values.auth.rbac.resetRootPassword }}
+--reset-root-password
+{{- end }}
 {{- end }}
 {{- with $values.standby }}
 {{- if .endpoints }}
@@ -64,6 +67,12 @@
 --backup-interval={{ $values.backup.interval }}
 --backup-retention={{ $values.backup.retention }}
 --backup-restore={{ empty $values.standby.endpoints | ternary $values.backup.restore "never" }}
+{{- with $values.backup.history }}
+--backup-restore-history={{ . }}
+{{- end }}
+{{- if regexMatch "^[0-9]" (toString $values.backup.bumpRevision) }}
+--backup-restore-bump-revision={{ int64 $values.backup.bumpRevision }}
+{{- end }}
 {{- if $values.backup.encryptionKeySecret }}
 --backup-key-file=/etc/nightjar/backup/backup.key
 {{- end }}

@@ -13,7 +13,7 @@ The schema cannot tell the two cases apart, and templates cannot read it, so the
     initContainers commonLabels podLabels podAnnotations preUpgradeJob plainManifest`
   "image." "registry repository tag digest pullPolicy pullSecrets"
   "auth." "rbac client peer"
-  "auth.rbac." "create rootPassword existingSecret existingSecretPasswordKey"
+  "auth.rbac." "create rootPassword existingSecret existingSecretPasswordKey resetRootPassword"
   "auth.client." (print $tls " enableAuthentication")
   "auth.peer." $tls
   "persistence." "enabled storageClass accessModes size annotations selector"

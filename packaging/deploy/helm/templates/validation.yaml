@@ -23,6 +23,9 @@
   (or (include "nightjar.authentication" .) $client.enableAuthentication $peer.existingSecret $peer.certManager.enabled) }}
 {{- fail "a root password, client certificates and peer certificates need auth.peer.secureTransport" }}
 {{- end }}
+{{- if and .Values.auth.rbac.resetRootPassword (not (include "nightjar.authentication" .)) }}
+{{- fail "auth.rbac.resetRootPassword needs the new password in create, rootPassword or existingSecret" }}
+{{- end }}
 {{- if and .Values.auth.rbac.rootPassword .Values.auth.rbac.existingSecret }}
 {{- fail "auth.rbac takes either rootPassword or existingSecret" }}
 {{- end }}
@@ -51,6 +54,9 @@
 {{- with .Values.backup }}
 {{- if and (not .url) (or .existingSecret .encryptionKeySecret (eq .restore "always")) }}
 {{- fail "the backup needs backup.url" }}
+{{- end }}
+{{- if and (or .history (regexMatch "^[0-9]" (toString .bumpRevision))) (or (not .url) (eq .restore "never") $.Values.standby.endpoints) }}
+{{- fail "backup.history and backup.bumpRevision need a release that restores backup.url" }}
 {{- end }}
 {{- end }}
 {{- if and (eq .Values.autoCompactionMode "revision") (regexMatch "[hms]" (toString .Values.autoCompactionRetention)) }}
