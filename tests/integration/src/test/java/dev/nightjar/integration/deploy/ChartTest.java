@@ -60,6 +60,8 @@ class ChartTest {
         service.port=2379                                           | 'service.port'
         backup.restore=sometimes                                    | if-exists
         backup.restore=always                                       | needs backup.url
+        backup.history=a/b/1                                        | need a release that restores
+        auth.rbac.resetRootPassword=true                            | needs the new password
         autoCompactionMode=revision                                 | number of revisions
         auth.client.secureTransport=true                            | client TLS needs
         auth.client.enableAuthentication=true                       | client TLS needs
@@ -121,6 +123,18 @@ class ChartTest {
                 .hasSize(2)
                 .allSatisfy(members ->
                         assertThat(command(members)).contains("--root-password-file=/etc/nightjar/auth/password"));
+    }
+
+    @Test
+    void decisions_of_a_recovery_become_flags() {
+        List<JsonObject> objects = render("--set=auth.rbac.create=true,auth.rbac.resetRootPassword=true,"
+                + "backup.url=s3://bucket/prefix,backup.history=a/b/1,backup.bumpRevision=1000000000");
+
+        assertThat(command(only(objects, "StatefulSet")))
+                .contains(
+                        "--reset-root-password",
+                        "--backup-restore-history=a/b/1",
+                        "--backup-restore-bump-revision=1000000000");
     }
 
     @Test

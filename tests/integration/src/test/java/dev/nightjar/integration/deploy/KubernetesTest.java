@@ -127,6 +127,11 @@ class KubernetesTest {
         namespace.kubectl("delete", "pvc", VOTERS, "--wait=false");
         namespace.kubectl("delete", "pods", VOTERS, "--grace-period=1");
         namespace.exec("s3", "kill -KILL $(cat /tmp/pid)");
+        String waiting = namespace.await(
+                "nightjar-replica-0",
+                "curl -s nightjar-0.nightjar-headless:2381/readyz | grep 'the read replica at .* has revision'");
+        assertThat(waiting).contains("--backup-restore-history=");
+        namespace.kubectl("delete", "pod/nightjar-replica-0");
 
         namespace.awaitRollout("nightjar", 3);
         workload.checkRestored(backedUp);
@@ -159,8 +164,12 @@ class KubernetesTest {
         namespace.kubectl("annotate", "--overwrite", "pod/nightjar-1", "force-new-cluster=true");
         namespace.exec("nightjar-1", "kill 1");
         namespace.awaitReady("nightjar-1");
-        namespace.kubectl("annotate", "--overwrite", "pod/nightjar-1", "force-new-cluster=false");
         check(workload, 3);
+        List<String> recovered = voters(workload);
+        namespace.exec("nightjar-1", "kill 1"); // with the annotation, which has been used
+        namespace.await("nightjar-0", "! curl -sf nightjar-1.nightjar-headless:2381/readyz");
+        check(workload, 3);
+        assertThat(voters(workload)).isEqualTo(recovered);
 
         upgrade("replicaCount=1");
         check(workload, 1);
@@ -177,8 +186,10 @@ class KubernetesTest {
                 "admin", "echo second | " + TLS + " etcdctl --user=root:first user passwd root --interactive=false");
         upgrade("auth.rbac.rootPassword=second");
         namespace.helm("test", "--logs");
+        upgrade("auth.rbac.rootPassword=third,auth.rbac.resetRootPassword=true");
+        namespace.awaitRollout("nightjar", 3);
         assertThat(namespace.exec(
-                        "admin", TLS + " etcdctl --user=root:second get " + written.substring(0, written.indexOf('='))))
+                        "admin", TLS + " etcdctl --user=root:third get " + written.substring(0, written.indexOf('='))))
                 .isNotEmpty();
     }
 
