@@ -68,7 +68,7 @@ class KubernetesTest {
         upgradeAndScale(workload);
 
         List<String> before = voters(workload);
-        namespace.kubectl("delete", "pvc/data-nightjar-0", "pod/nightjar-0");
+        namespace.delete("pvc/data-nightjar-0", "pod/nightjar-0");
         check(workload, 3);
         assertThat(voters(workload))
                 .filteredOn(voter -> !before.contains(voter))
@@ -76,7 +76,7 @@ class KubernetesTest {
                 .asString()
                 .contains(" nightjar-0,");
 
-        namespace.kubectl("delete", "pods", MEMBERS);
+        namespace.delete("pods", MEMBERS);
         check(workload, 3);
 
         namespace.helm("uninstall", "--cascade=foreground", "--wait");
@@ -125,13 +125,13 @@ class KubernetesTest {
         namespace.exec("s3", "kill -STOP $(cat /tmp/pid)");
         var _ = workload.awaitProgress();
         namespace.kubectl("delete", "pvc", VOTERS, "--wait=false");
-        namespace.kubectl("delete", "pods", VOTERS, "--grace-period=1");
+        namespace.delete("pods", VOTERS, "--grace-period=1");
         namespace.exec("s3", "kill -KILL $(cat /tmp/pid)");
         String waiting = namespace.await(
                 "nightjar-replica-0",
                 "curl -s nightjar-0.nightjar-headless:2381/readyz | grep 'the read replica at .* has revision'");
         assertThat(waiting).contains("--backup-restore-history=");
-        namespace.kubectl("delete", "pod/nightjar-replica-0");
+        namespace.delete("pod/nightjar-replica-0");
 
         namespace.awaitRollout("nightjar", 3);
         workload.checkRestored(backedUp);
@@ -156,7 +156,7 @@ class KubernetesTest {
                 "nightjar-1",
                 "etcdctl --endpoints=nightjar-{0,1,2}.nightjar-headless:2379 move-leader "
                         + memberId(workload, "nightjar-1"));
-        namespace.kubectl("delete", "pods", "nightjar-0", "nightjar-2");
+        namespace.delete("pods", "nightjar-0", "nightjar-2");
         assertThatThrownBy(() -> upgrade("replicaCount=1")).hasMessageContaining("Cannot remove the surplus members");
         upgrade("replicaCount=3,networkPolicy.enabled=true");
         assertThat(namespace.kubectl("get", "statefulset/nightjar")).contains("0/3");
@@ -176,7 +176,7 @@ class KubernetesTest {
         upgrade("replicaCount=4");
         check(workload, 4);
         String written = workload.awaitProgress().getLast();
-        namespace.kubectl("delete", "pod/workload");
+        namespace.delete("pod/workload");
 
         upgrade("replicaCount=3,auth.rbac.rootPassword=first,"
                 + "auth.client.existingSecret=client-tls,auth.client.enableAuthentication=true");
@@ -210,7 +210,7 @@ class KubernetesTest {
         assertThat(containers()).isEqualTo(containers);
         assertThat(voters(workload)).hasSize(2);
 
-        namespace.kubectl("delete", "pod/nightjar-2");
+        namespace.delete("pod/nightjar-2");
         check(workload, 3);
         assertThat(memberId(workload, "nightjar-2")).isNotEqualTo(id);
     }
@@ -232,7 +232,7 @@ class KubernetesTest {
             awaitEmpty("nightjar-1");
             assertThat(namespace.helm("upgrade", Helm.CHART, "--reuse-values", "--set=" + correction))
                     .contains("delete pods --selector");
-            namespace.kubectl("delete", "pods", MEMBERS);
+            namespace.delete("pods", MEMBERS);
         }
 
         check(new Workload(namespace, "workload", PLAINTEXT), 2);

@@ -7,6 +7,7 @@ package dev.nightjar.integration.deploy;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonPrimitive;
+import dev.nightjar.integration.driver.Await;
 import dev.nightjar.integration.driver.Commands;
 import dev.nightjar.integration.driver.Helm;
 import java.time.Duration;
@@ -14,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /** A new namespace in the cluster of {@code KUBECONFIG}, which enforces the restricted Pod Security level. */
 final class Namespace implements AutoCloseable {
@@ -46,6 +48,25 @@ final class Namespace implements AutoCloseable {
         List<String> command = new ArrayList<>(List.of("kubectl", "--namespace=" + name));
         command.addAll(List.of(arguments));
         return Commands.run(DeployFiles.ROOT, Duration.ofSeconds(WAIT_SECONDS + 30), command);
+    }
+
+    /**
+     * Deletes objects and waits until they are gone. It compares UIDs, because kubectl can wait for ever if a StatefulSet has
+     * created a pod of the same name again.
+     */
+    void delete(String... arguments) {
+        String uids = "--output=custom-columns=:metadata.uid";
+        Stream<String> objects = Stream.of(arguments).filter(argument -> !argument.startsWith("--grace-period"));
+        List<String> deleted = kubectl(Stream.concat(Stream.of("get", uids, "--no-headers"), objects)
+                        .toArray(String[]::new))
+                .lines()
+                .toList();
+        kubectl(Stream.concat(Stream.of("delete", "--wait=false"), Stream.of(arguments))
+                .toArray(String[]::new));
+        Await.until(
+                "the deletion of " + List.of(arguments),
+                Duration.ofSeconds(WAIT_SECONDS),
+                () -> deleted.stream().noneMatch(kubectl("get", "pods,pvc", uids)::contains));
     }
 
     /** Runs a Helm command on the release {@code nightjar}. */
