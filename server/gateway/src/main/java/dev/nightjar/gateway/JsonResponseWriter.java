@@ -24,8 +24,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Up to {@link #BATCH_BYTES} are converted on the event loop. A larger backlog is offloaded one batch at a time, and
  * only while the connection is writable, so a client that does not read costs no CPU time.
  *
- * <p>Over HTTP/1.1 each message of a line-delimited stream is exactly one chunk, because clients such as etcd3gw parse
- * chunk by chunk.
+ * <p>Each message of a line-delimited stream is exactly one HTTP/1.1 chunk or one WebSocket frame, because clients such
+ * as etcd3gw and Vitastor parse them one by one.
  */
 final class JsonResponseWriter {
 
@@ -41,7 +41,7 @@ final class JsonResponseWriter {
     /** Owned by the conversion thread while a batch is offloaded. */
     private final JsonResponseEncoder encoder;
 
-    /** Drives {@link #encoder} if each message must be one chunk. */
+    /** Drives {@link #encoder} if each message must be one chunk or frame. */
     private final SizedLineEncoder lineEncoder;
 
     /** Measures the next message that will be sent in parts. */
@@ -76,14 +76,14 @@ final class JsonResponseWriter {
         lineEncoder = new SizedLineEncoder(encoder, () -> new Meter(format.newEncoder()), BATCH_BYTES);
     }
 
-    private boolean isChunkPerMessage() {
-        return format.isLineDelimited() && http.isChunked();
+    private boolean needsLineSizes() {
+        return format.isLineDelimited() && http.needsLineSizes();
     }
 
     /** See {@link dev.nightjar.wire.RawCall#newMeter}. */
     @Nullable
     Consumer<ByteBuf> newMeter() {
-        if (!isChunkPerMessage()) {
+        if (!needsLineSizes()) {
             return null;
         }
         partsMeter = new Meter(format.newEncoder());
@@ -189,7 +189,7 @@ final class JsonResponseWriter {
         ByteBuf json = http.buffer(bytes * 3 / 2); // base64 adds a third
         boolean written = false;
         try {
-            if (isChunkPerMessage()) {
+            if (needsLineSizes()) {
                 lineEncoder.write(framed, lastLineBytes, json);
             } else {
                 ByteBuf slice = framed.slice(framed.readerIndex(), bytes);
@@ -210,7 +210,7 @@ final class JsonResponseWriter {
             headersSent = true;
             format.begin(http);
         }
-        if (isChunkPerMessage()) {
+        if (needsLineSizes()) {
             http.sendLines(json, lineEncoder.remainingLineBytes());
         } else {
             http.send(json);

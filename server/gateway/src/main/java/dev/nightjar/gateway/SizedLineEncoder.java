@@ -13,7 +13,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Converts the messages of a stream to lines of JSON in bounded steps, determining the size of each line before its
- * first byte is sent. A line of any size can thus be one HTTP/1.1 chunk without being held in memory. Not thread-safe.
+ * first byte is sent. A line of any size can thus be one HTTP/1.1 chunk or WebSocket frame without being held in
+ * memory. Not thread-safe.
  *
  * <p>The size of a line is determined in one of three ways:
  *

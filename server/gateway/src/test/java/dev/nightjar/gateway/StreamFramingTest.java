@@ -21,14 +21,12 @@ import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.io.BufferedInputStream;
+import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
-import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.WebSocket;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -36,26 +34,34 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
  * Random messages, sent alone, several at a time and in parts, each arrive as one HTTP/1.1 chunk or one WebSocket
- * message. Replay with {@code -Dnightjar.seed}.
+ * frame. Replay with {@code -Dnightjar.seed}.
  */
 @Timeout(300)
 class StreamFramingTest {
     private static final String RESULT = "{\"result\":";
     private static final String ERROR = "{\"error\":{\"code\":14,\"message\":\"two\\nlines\"}}";
+
+    private static final String UPGRADE = """
+            GET /v3/watch HTTP/1.1\r
+            host: x\r
+            connection: upgrade\r
+            upgrade: websocket\r
+            sec-websocket-version: 13\r
+            sec-websocket-key: AAAAAAAAAAAAAAAAAAAAAA==\r
+            \r
+            """;
+    private static final int FINAL_TEXT = 0x81;
+    private static final int FINAL_CLOSE = 0x88;
 
     private final long seed = Long.getLong("nightjar.seed", 1);
     private final Random random = new Random(seed);
@@ -119,16 +125,22 @@ class StreamFramingTest {
     }
 
     @Test
-    void each_message_is_one_websocket_message() throws Exception {
-        TextMessages received = new TextMessages();
-        try (HttpClient client = HttpClient.newHttpClient()) {
-            WebSocket socket = client.newWebSocketBuilder()
-                    .buildAsync(URI.create("ws://127.0.0.1:" + port() + "/v3/watch"), received)
-                    .get(60, TimeUnit.SECONDS);
-            socket.sendText("{}", true).get(60, TimeUnit.SECONDS);
-            assertAllMessages(received.all.get(60, TimeUnit.SECONDS));
-            socket.abort();
+    void each_message_is_one_websocket_frame() throws IOException {
+        List<String> frames = new ArrayList<>();
+        try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), port())) {
+            var in = new DataInputStream(request(socket, UPGRADE));
+            socket.getOutputStream().write(new byte[] {(byte) FINAL_TEXT, (byte) 0x82, 0, 0, 0, 0, '{', '}'});
+            for (int type = in.readUnsignedByte(); type != FINAL_CLOSE; type = in.readUnsignedByte()) {
+                assertThat(type).as("first byte of a frame, seed %d", seed).isEqualTo(FINAL_TEXT);
+                frames.add(new String(in.readNBytes(frameLength(in)), StandardCharsets.UTF_8));
+            }
         }
+        assertAllMessages(frames);
+    }
+
+    private static int frameLength(DataInputStream in) throws IOException {
+        int length = in.readUnsignedByte();
+        return length < 126 ? length : length == 126 ? in.readUnsignedShort() : Math.toIntExact(in.readLong());
     }
 
     private void assertAllMessages(List<String> lines) throws IOException {
@@ -209,8 +221,11 @@ class StreamFramingTest {
 
     /** Sends a request and returns the body of its response. */
     private static InputStream post(Socket socket, String version) throws IOException {
+        return request(socket, "POST /v3/watch " + version + "\r\nhost: x\r\ncontent-length: 2\r\n\r\n{}");
+    }
+
+    private static InputStream request(Socket socket, String request) throws IOException {
         socket.setSoTimeout(60_000);
-        String request = "POST /v3/watch " + version + "\r\nhost: x\r\ncontent-length: 2\r\n\r\n{}";
         socket.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
         InputStream in = new BufferedInputStream(socket.getInputStream());
         String header;
@@ -259,34 +274,5 @@ class StreamFramingTest {
 
         @Override
         public void onCancel(Status status) {}
-    }
-
-    /** Collects the messages of a WebSocket until it is closed. */
-    private static final class TextMessages implements WebSocket.Listener {
-        final CompletableFuture<List<String>> all = new CompletableFuture<>();
-        private final List<String> complete = new ArrayList<>();
-        private final StringBuilder current = new StringBuilder();
-
-        @Override
-        public @Nullable CompletionStage<?> onText(WebSocket socket, CharSequence text, boolean last) {
-            current.append(text);
-            if (last) {
-                complete.add(current.toString());
-                current.setLength(0);
-            }
-            socket.request(1);
-            return null;
-        }
-
-        @Override
-        public @Nullable CompletionStage<?> onClose(WebSocket socket, int status, String reason) {
-            all.complete(complete);
-            return null;
-        }
-
-        @Override
-        public void onError(WebSocket socket, Throwable error) {
-            all.completeExceptionally(error);
-        }
     }
 }

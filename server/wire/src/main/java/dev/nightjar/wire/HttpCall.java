@@ -33,14 +33,14 @@ public interface HttpCall extends CallConnection {
     /** Queues response content and takes ownership of the buffer. Only releases it if the call has ended. */
     void send(ByteBuf content);
 
-    /** Returns whether a response without a content-length uses HTTP/1.1 chunked encoding. Thread-safe. */
-    default boolean isChunked() {
+    /** Returns whether {@link #sendLines} frames each line, as an HTTP/1.1 chunk or a WebSocket frame. Thread-safe. */
+    default boolean needsLineSizes() {
         return false;
     }
 
     /**
-     * Like {@link #send}, for a response without a content-length. If it {@linkplain #isChunked is chunked}, each line
-     * with its line break becomes exactly one chunk, even if it spans several calls.
+     * Like {@link #send}, for a response without a content-length. If the call {@link #needsLineSizes}, each line
+     * becomes exactly one chunk or frame, even if it spans several calls.
      *
      * @param missingBytes how many bytes of the last line will follow, or 0 if {@code lines} ends with a line break
      */

@@ -283,7 +283,11 @@ final class Http1Exchange extends AbstractHttpExchange {
         }
 
         @Override
-        public boolean isChunked() {
+        public boolean needsLineSizes() {
+            return isChunked();
+        }
+
+        private boolean isChunked() {
             return request.protocolVersion().compareTo(HttpVersion.HTTP_1_1) >= 0;
         }
 

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.HttpExchange;
+import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.server.TestServer;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -50,7 +51,7 @@ class WebSocketTest {
         }
     }
 
-    /** Echoes each message, and ends the call on "bye". */
+    /** Echoes each message, and ends the call on "bye". "half" begins a line that has five more bytes. */
     private final class Echo implements HttpCall.Listener {
         private final HttpCall call;
 
@@ -62,7 +63,12 @@ class WebSocketTest {
         @Override
         public void onBody(ByteBuf content) {
             String text = content.toString(StandardCharsets.UTF_8);
-            call.send(Unpooled.wrappedBuffer(ByteBufUtil.getBytes(content)));
+            ByteBuf copy = Unpooled.wrappedBuffer(ByteBufUtil.getBytes(content));
+            if (text.equals("half")) {
+                call.sendLines(copy, "done\n".length());
+            } else {
+                call.send(copy);
+            }
             if (text.equals("bye")) {
                 call.end();
             } else {
@@ -115,9 +121,13 @@ class WebSocketTest {
     }
 
     private WebSocket connect(String path) throws Exception {
+        return connect(port, path);
+    }
+
+    private WebSocket connect(TestServer server, String path) throws Exception {
         return client.newWebSocketBuilder()
                 .subprotocols("first", "second")
-                .buildAsync(URI.create("ws://127.0.0.1:" + port.address().getPort() + path), new RecordingListener())
+                .buildAsync(URI.create("ws://127.0.0.1:" + server.address().getPort() + path), new RecordingListener())
                 .get(60, TimeUnit.SECONDS);
     }
 
@@ -142,6 +152,42 @@ class WebSocketTest {
         socket.sendText("bye", true).get(60, TimeUnit.SECONDS);
         assertThat(received()).as("the last line needs no line break").isEqualTo("bye");
         assertThat(received()).isEqualTo("closed 1000");
+    }
+
+    @Test
+    void pong_waits_for_the_end_of_a_frame() throws Exception {
+        WebSocket socket = connect("/echo");
+        socket.sendText("half", true).get(60, TimeUnit.SECONDS);
+        socket.sendPing(ByteBuffer.allocate(1)).get(60, TimeUnit.SECONDS);
+        socket.sendText("done\n", true).get(60, TimeUnit.SECONDS);
+        assertThat(received()).isEqualTo("halfdone");
+        assertThat(received()).isEqualTo("pong");
+    }
+
+    @Test
+    void close_inside_a_frame_cuts_the_connection() throws Exception {
+        WebSocket socket = connect("/echo");
+        socket.sendText("half", true).get(60, TimeUnit.SECONDS);
+        socket.sendClose(WebSocket.NORMAL_CLOSURE, "").get(60, TimeUnit.SECONDS);
+        assertThat(received()).isEqualTo("closed 1006");
+    }
+
+    @Test
+    void largest_message_limit_does_not_overflow() throws Exception {
+        WireLimits defaults = WireLimits.defaults();
+        var limits = new WireLimits(
+                Integer.MAX_VALUE,
+                defaults.maxHeaderListBytes(),
+                defaults.maxConcurrentStreams(),
+                defaults.keepaliveMinTime(),
+                defaults.keepaliveInterval(),
+                defaults.keepaliveTimeout(),
+                defaults.streamQueueBytes());
+        try (TestServer large =
+                TestServer.open(builder -> builder.limits(limits).http(this::handle))) {
+            connect(large, "/echo").sendText("one\n", true).get(60, TimeUnit.SECONDS);
+            assertThat(received()).isEqualTo("one");
+        }
     }
 
     @Test
