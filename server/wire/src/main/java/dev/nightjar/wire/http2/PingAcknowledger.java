@@ -9,21 +9,23 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
 
 /**
- * Acknowledges a client's pings, delaying those that only measure the connection. Not thread-safe; confined to the
+ * Acknowledges a client's pings, delaying those that only estimate bandwidth. Not thread-safe; confined to the
  * event loop.
  *
- * <p>gRPC clients estimate the bandwidth-delay product (BDP) to size their receive windows: they send a ping when data
+ * <p>grpc-go and grpc-java estimate the bandwidth-delay product (BDP) to size their receive windows: they send a ping when data
  * arrives, and another as soon as the previous one is acknowledged. While the window is not the bottleneck the result
  * is useless, yet each round trip costs about as much as a small call. The acknowledgement is therefore delayed by up
  * to {@link #MAX_DELAY_NANOS}. It is sent earlier if a flush leaves data queued, if {@link #MAX_SAMPLE_BYTES} were
- * written in the meantime, or if another ping arrives. A ping on an idle connection is a keepalive and is acknowledged
- * immediately.
+ * written in the meantime, or if another ping arrives.
+ *
+ * <p>BDP pings are recognized by their fixed payloads. Any other ping is acknowledged immediately, because its sender may
+ * be measuring the round-trip time, as peers do.
  */
 final class PingAcknowledger {
     static final long MAX_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-    /** A BDP ping follows the data that triggered it sooner than this, even across continents. */
-    static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long GRPC_GO_BDP_PAYLOAD = 0x02041010090e0707L;
+    private static final long GRPC_JAVA_BDP_PAYLOAD = 1234;
 
     /** The clients' initial window. They take the bytes between ping and acknowledgement as the BDP sample. */
     static final int MAX_SAMPLE_BYTES = 64 * 1024;
@@ -36,9 +38,6 @@ final class PingAcknowledger {
     private boolean ackPending;
     private long pendingPayload;
     private long sampleBytes;
-    private boolean writtenSinceFlush;
-    private boolean everWritten;
-    private long lastWriteNanos;
 
     PingAcknowledger(EventLoop eventLoop, LongConsumer writeAck, Runnable flush) {
         this.eventLoop = eventLoop;
@@ -48,7 +47,7 @@ final class PingAcknowledger {
 
     /** Handles a ping; at most one is ever pending. Returns true if the caller must flush an acknowledgement. */
     boolean onPing(long payload) {
-        if (ackPending || !everWritten || eventLoop.ticker().nanoTime() - lastWriteNanos >= IDLE_NANOS) {
+        if (ackPending || (payload != GRPC_GO_BDP_PAYLOAD && payload != GRPC_JAVA_BDP_PAYLOAD)) {
             writePendingAck();
             writeAck.accept(payload);
             return true;
@@ -65,17 +64,11 @@ final class PingAcknowledger {
 
     /** Records a write of data, or of headers if {@code bytes} is 0. */
     void onWrite(int bytes) {
-        writtenSinceFlush = true;
         sampleBytes += bytes;
     }
 
     /** Called after each flush. Returns true if the caller must flush an acknowledgement. */
     boolean afterFlush(boolean dataStillQueued) {
-        if (writtenSinceFlush) {
-            writtenSinceFlush = false;
-            everWritten = true;
-            lastWriteNanos = eventLoop.ticker().nanoTime();
-        }
         return (dataStillQueued || sampleBytes >= MAX_SAMPLE_BYTES) && writePendingAck();
     }
 

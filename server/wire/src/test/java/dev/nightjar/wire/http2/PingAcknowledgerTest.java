@@ -29,11 +29,15 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Uses an embedded channel with a manual clock. */
 class PingAcknowledgerTest {
 
     private static final int INITIAL_WINDOW = 4;
+    private static final long GO_BDP = 0x02041010090e0707L;
+    private static final long JAVA_BDP = 1234;
 
     private final ByteArrayOutputStream toServer = new ByteArrayOutputStream();
     private final H2Client.FrameWriter client = new H2Client.FrameWriter(toServer);
@@ -59,33 +63,28 @@ class PingAcknowledgerTest {
         channel.finishAndReleaseAll();
     }
 
-    @Test
-    void ping_on_an_idle_connection_is_acknowledged_immediately() throws IOException {
-        ping(7);
-        assertThat(exchange()).containsExactly("pong 7");
+    /** The payloads of a keepalive of grpc-go, and of a peer that measures the round-trip time. */
+    @ParameterizedTest
+    @ValueSource(longs = {0, 5_000_000_123L})
+    void other_ping_is_acknowledged_immediately_on_a_busy_connection(long payload) throws IOException {
         call(1, "x");
-        assertThat(exchange()).containsExactly("headers", "data", "headers");
-        channel.advanceTimeBy(PingAcknowledger.IDLE_NANOS - 1, TimeUnit.NANOSECONDS);
-        ping(8);
-        assertThat(exchange()).isEmpty();
-        channel.advanceTimeBy(PingAcknowledger.MAX_DELAY_NANOS, TimeUnit.NANOSECONDS);
-        assertThat(exchange()).containsExactly("pong 8");
-        ping(9);
-        assertThat(exchange()).containsExactly("pong 9");
+        exchange();
+        ping(payload);
+        assertThat(exchange()).containsExactly("pong " + payload);
     }
 
     @Test
     void ack_is_delayed_while_only_small_responses_are_sent() throws IOException {
         call(1, "x");
         exchange();
-        ping(7);
+        ping(GO_BDP);
         assertThat(exchange()).isEmpty();
         call(3, "x");
         assertThat(exchange()).containsExactly("headers", "data", "headers");
         channel.advanceTimeBy(PingAcknowledger.MAX_DELAY_NANOS - 1, TimeUnit.NANOSECONDS);
         assertThat(exchange()).isEmpty();
         channel.advanceTimeBy(1, TimeUnit.NANOSECONDS);
-        assertThat(exchange()).containsExactly("pong 7");
+        assertThat(exchange()).containsExactly("pong " + GO_BDP);
     }
 
     @Test
@@ -97,9 +96,9 @@ class PingAcknowledgerTest {
                 ByteBuffer.allocate(4).putInt(1 << 20).array());
         call(1, "x");
         exchange();
-        ping(7);
+        ping(GO_BDP);
         int responses = 0;
-        for (List<String> frames = exchange(); !frames.contains("pong 7"); frames = exchange()) {
+        for (List<String> frames = exchange(); !frames.contains("pong " + GO_BDP); frames = exchange()) {
             responses++;
             call(1 + 2 * responses, "x".repeat(895));
         }
@@ -110,27 +109,27 @@ class PingAcknowledgerTest {
     void ack_is_sent_when_a_response_exceeds_the_window() throws IOException {
         call(1, "x");
         exchange();
-        ping(7);
+        ping(GO_BDP);
         assertThat(exchange()).isEmpty();
         call(3, "x".repeat(2000));
-        assertThat(exchange()).containsExactly("headers", "data", "pong 7");
+        assertThat(exchange()).containsExactly("headers", "data", "pong " + GO_BDP);
     }
 
     @Test
     void at_most_one_ack_is_pending() throws IOException {
         call(1, "x");
         exchange();
-        ping(7);
-        ping(8);
-        assertThat(exchange()).containsExactly("pong 7", "pong 8");
+        ping(GO_BDP);
+        ping(JAVA_BDP);
+        assertThat(exchange()).containsExactly("pong " + GO_BDP, "pong " + JAVA_BDP);
     }
 
     @Test
     void ping_is_acknowledged_immediately_while_data_is_queued() throws IOException {
         call(1, "x".repeat(2000));
         assertThat(exchange()).containsExactly("headers", "data");
-        ping(7);
-        assertThat(exchange()).containsExactly("pong 7");
+        ping(GO_BDP);
+        assertThat(exchange()).containsExactly("pong " + GO_BDP);
     }
 
     private void ping(long data) throws IOException {
