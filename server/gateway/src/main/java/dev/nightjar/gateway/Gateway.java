@@ -48,6 +48,7 @@ public final class Gateway implements HttpHandler {
     private final Map<String, RawHandler> handlers;
     private final WireObserver observer;
     private final int maxMessageBytes;
+    private final int maxTxnOps;
     private final Executor conversionExecutor;
     private final BooleanSupplier authEnabled;
 
@@ -57,6 +58,7 @@ public final class Gateway implements HttpHandler {
      * @param handlers the gRPC handlers, by full method name
      * @param observer records gateway calls like gRPC calls
      * @param maxMessageBytes the maximum size of a request, as protobuf
+     * @param maxTxnOps the maximum length of each list in a transaction
      * @param conversionExecutor converts large messages to and from JSON; each call has at most two tasks on it
      * @param authEnabled whether authentication is enabled; if so, the handler can reject a call before any JSON is
      *     parsed
@@ -65,11 +67,13 @@ public final class Gateway implements HttpHandler {
             Map<String, RawHandler> handlers,
             WireObserver observer,
             int maxMessageBytes,
+            int maxTxnOps,
             Executor conversionExecutor,
             BooleanSupplier authEnabled) {
         this.handlers = handlers;
         this.observer = observer;
         this.maxMessageBytes = maxMessageBytes;
+        this.maxTxnOps = maxTxnOps;
         this.conversionExecutor = conversionExecutor;
         this.authEnabled = authEnabled;
     }
@@ -142,7 +146,7 @@ public final class Gateway implements HttpHandler {
             reject(exchange, Status.INVALID_ARGUMENT.withDescription("invalid grpc-timeout: " + timeout));
             return;
         }
-        var route = new Route(method, handler, observer, maxMessageBytes, conversionExecutor);
+        var route = new Route(method, handler, observer, maxMessageBytes, maxTxnOps, conversionExecutor);
         exchange.open(http -> {
             JsonCall call = factory.apply(http, route);
             if (authEnabled.getAsBoolean()) {

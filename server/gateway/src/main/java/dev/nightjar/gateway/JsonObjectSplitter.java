@@ -22,13 +22,11 @@ import org.jspecify.annotations.Nullable;
  */
 final class JsonObjectSplitter {
 
-    /** Allows a transaction of roughly ten thousand operations, which takes about 50 ms to parse. */
-    static final int MAX_VALUES = 100_000;
-
     private static final ByteProcessor UNTIL_QUOTE_OR_ESCAPE = b -> b != '"' && b != '\\';
     private static final ByteProcessor SKIP_WHITESPACE = b -> b == ' ' || b == '\n' || b == '\r' || b == '\t';
 
     private final int maxObjectBytes;
+    private final int maxValues;
     private final IntFunction<ByteBuf> allocator;
     private @Nullable ByteBuf buffer;
 
@@ -41,11 +39,12 @@ final class JsonObjectSplitter {
     private boolean inString;
 
     /**
-     * Creates a splitter for objects of up to {@code maxObjectBytes}; {@code allocator} allocates a buffer of the given
-     * capacity.
+     * Creates a splitter for objects of up to {@code maxObjectBytes} and {@code maxValues}; {@code allocator} allocates a
+     * buffer of the given capacity.
      */
-    JsonObjectSplitter(int maxObjectBytes, IntFunction<ByteBuf> allocator) {
+    JsonObjectSplitter(int maxObjectBytes, int maxValues, IntFunction<ByteBuf> allocator) {
         this.maxObjectBytes = maxObjectBytes;
+        this.maxValues = maxValues;
         this.allocator = allocator;
     }
 
@@ -150,9 +149,9 @@ final class JsonObjectSplitter {
             case '"' -> inString = true;
             default -> {}
         }
-        if (valueCount > MAX_VALUES) {
+        if (valueCount > maxValues) {
             throw Status.RESOURCE_EXHAUSTED
-                    .withDescription("a request of more than " + MAX_VALUES + " values in JSON")
+                    .withDescription("a request of more than " + maxValues + " values in JSON")
                     .asException();
         }
         return index + 1;

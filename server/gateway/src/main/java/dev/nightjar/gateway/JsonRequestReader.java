@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * Parses the body of a gateway call into protobuf requests, one per JSON object, as the body arrives. Delivers nothing
  * while the handler has paused reading. Not thread-safe; confined to the event loop.
  *
- * <p>Requests of up to {@link #MAX_INLINE_BYTES} are parsed on the event loop. Larger ones can take about 50 ms and are
+ * <p>Requests of up to {@link #MAX_INLINE_BYTES} are parsed on the event loop. Larger ones can take 50 ms or more and are
  * offloaded. Reading them pauses until there is memory for the whole request.
  */
 final class JsonRequestReader implements RequestReservation.Receiver {
@@ -49,6 +49,9 @@ final class JsonRequestReader implements RequestReservation.Receiver {
 
     /** The text of a request, its strings and its message. */
     private static final int REQUEST_COPIES = 3;
+
+    /** The assumed size of a large request without a content-length: the default limit. A raised one may exceed the memory. */
+    private static final int UNKNOWN_LENGTH_BYTES = 4 << 20;
 
     /** Truncates parser errors, which can quote the input. */
     private static final int MAX_REASON_LENGTH = 200;
@@ -72,7 +75,9 @@ final class JsonRequestReader implements RequestReservation.Receiver {
     private final JsonObjectSplitter splitter;
     private final BufferReservation buffered;
     private final RequestReservation request;
-    private long maxObjectBytes;
+
+    /** The size for which a large request reserves memory. Input beyond the reservation is charged as it arrives. */
+    private long expectedObjectBytes;
 
     /** Whether {@link #request} is for the object that is being received or parsed. */
     private boolean reserved;
@@ -97,14 +102,14 @@ final class JsonRequestReader implements RequestReservation.Receiver {
         this.offloader = offloader;
         this.http = http;
         this.route = route;
-        splitter = new JsonObjectSplitter(route.maxJsonBytes(), http::buffer);
-        maxObjectBytes = route.maxJsonBytes();
+        splitter = new JsonObjectSplitter(route.maxJsonBytes(), route.maxJsonValues(), http::buffer);
+        expectedObjectBytes = Math.min(route.maxJsonBytes(), UNKNOWN_LENGTH_BYTES);
         buffered = http.memory().connection().newBuffer(Resource.OFF_HEAP, this::onRequestEvicted);
         request = http.memory().request();
     }
 
     void setContentLength(long bytes) {
-        maxObjectBytes = Math.min(maxObjectBytes, bytes);
+        expectedObjectBytes = Math.min(route.maxJsonBytes(), bytes);
     }
 
     @Override
@@ -226,7 +231,7 @@ final class JsonRequestReader implements RequestReservation.Receiver {
 
     private void reserveIfLarge() {
         if (!reserved && splitter.bufferedBytes() > MAX_INLINE_BYTES && !bodyEnded) {
-            reserved = request.tryReserve(REQUEST_COPIES * maxObjectBytes, this);
+            reserved = request.tryReserve(REQUEST_COPIES * expectedObjectBytes, this);
             setAwaitingMemory(!reserved);
             if (reserved) {
                 request.onReceived(0);

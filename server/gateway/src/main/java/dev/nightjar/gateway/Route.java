@@ -30,6 +30,7 @@ import java.util.concurrent.Executor;
  * The gRPC method behind a gateway path, with the handler and settings that serve it.
  *
  * @param maxMessageBytes the maximum size of a request, as protobuf
+ * @param maxTxnOps the maximum length of each list in a transaction
  * @param conversionExecutor converts large messages to and from JSON
  */
 record Route(
@@ -37,10 +38,23 @@ record Route(
         RawHandler handler,
         WireObserver observer,
         int maxMessageBytes,
+        int maxTxnOps,
         Executor conversionExecutor) {
 
     /** JSON is larger than protobuf: base64 alone adds a third. */
     private static final int JSON_SIZE_FACTOR = 2;
+
+    /** Allows a transaction of roughly ten thousand operations, which takes about 50 ms to parse. */
+    private static final int DEFAULT_MAX_VALUES = 100_000;
+
+    /** The field names and punctuation of a compare or an operation, which protobuf does not have. */
+    private static final int JSON_BYTES_PER_OP = 128;
+
+    /** As many as a put with all its fields has. */
+    private static final int VALUES_PER_OP = 8;
+
+    /** The protobuf size of a put with a key of two bytes. */
+    private static final int MIN_OP_BYTES = 8;
 
     /**
      * The gRPC method of each path, in the order of the documentation. Initializing it loads all API messages, so this
@@ -65,7 +79,18 @@ record Route(
 
     /** Returns the maximum size of a request, as JSON. */
     int maxJsonBytes() {
-        return JSON_SIZE_FACTOR * maxMessageBytes;
+        return Math.clamp(
+                (long) JSON_SIZE_FACTOR * maxMessageBytes + JSON_BYTES_PER_OP * maxOps(), 0, Integer.MAX_VALUE);
+    }
+
+    /** Returns the maximum number of JSON values in a request. */
+    int maxJsonValues() {
+        return Math.clamp(VALUES_PER_OP * maxOps(), DEFAULT_MAX_VALUES, Integer.MAX_VALUE);
+    }
+
+    /** Returns how many compares and operations the three lists of a transaction can hold; 0 for other methods. */
+    private long maxOps() {
+        return method == KVGrpc.getTxnMethod() ? Math.min(3L * maxTxnOps, maxMessageBytes / MIN_OP_BYTES) : 0;
     }
 
     Message requestPrototype() {

@@ -59,6 +59,7 @@ class EventStreamFormatTest {
                         Map.of(SubscriptionGrpc.getSubscribeMethod().getFullMethodName(), current),
                         new WireObserver() {},
                         1 << 20,
+                        128,
                         conversions,
                         () -> false))
                 .start();

@@ -17,8 +17,9 @@ import org.junit.jupiter.api.Test;
 
 class JsonObjectSplitterTest {
     private static final int LIMIT_BYTES = 1000;
+    private static final int LIMIT_VALUES = 100;
 
-    private final JsonObjectSplitter splitter = new JsonObjectSplitter(LIMIT_BYTES, Unpooled::buffer);
+    private final JsonObjectSplitter splitter = new JsonObjectSplitter(LIMIT_BYTES, LIMIT_VALUES, Unpooled::buffer);
 
     private List<String> feed(String chunk) throws StatusException {
         splitter.add(Unpooled.copiedBuffer(chunk, StandardCharsets.UTF_8));
@@ -60,9 +61,9 @@ class JsonObjectSplitterTest {
     void object_size_and_value_count_are_limited() {
         assertThatThrownBy(() -> feed("{\"a\":\"" + "x".repeat(LIMIT_BYTES)))
                 .hasMessageContaining("more than 1000 bytes");
-        JsonObjectSplitter unlimited = new JsonObjectSplitter(Integer.MAX_VALUE, Unpooled::buffer);
-        String commas = ",".repeat(JsonObjectSplitter.MAX_VALUES);
+        JsonObjectSplitter unlimited = new JsonObjectSplitter(Integer.MAX_VALUE, LIMIT_VALUES, Unpooled::buffer);
+        String commas = ",".repeat(LIMIT_VALUES);
         unlimited.add(Unpooled.copiedBuffer("{\"a\":[" + commas + "]}", StandardCharsets.UTF_8));
-        assertThatThrownBy(unlimited::next).hasMessageContaining("more than 100000 values");
+        assertThatThrownBy(unlimited::next).hasMessageContaining("more than 100 values");
     }
 }

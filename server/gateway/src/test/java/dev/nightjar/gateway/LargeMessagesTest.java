@@ -61,6 +61,7 @@ class LargeMessagesTest {
                         Map.of(RANGE, (call, headers) -> new Range(call)),
                         new WireObserver() {},
                         MESSAGE_LIMIT,
+                        128,
                         offloaded::add,
                         () -> false))
                 .start();

@@ -86,6 +86,7 @@ class StreamFramingTest {
                         Map.of(WatchGrpc.getWatchMethod().getFullMethodName(), (call, _) -> new Sender(call)),
                         new WireObserver() {},
                         1 << 20,
+                        128,
                         conversions,
                         () -> false))
                 .start();

@@ -199,7 +199,13 @@ public final class ClientServices {
         standardHandlers = newStandardHandlers(
                 new MethodRegistry(interceptor, authenticator, node.state.retentionLimiter, slowThreshold));
         gateway = config.http().gateway()
-                ? new Gateway(handlers, calls, requests.maxMessageBytes(), node.threads.json, authenticator::isEnabled)
+                ? new Gateway(
+                        handlers,
+                        calls,
+                        requests.maxMessageBytes(),
+                        requests.maxTxnOps(),
+                        node.threads.json,
+                        authenticator::isEnabled)
                 : null;
 
         long periodMillis = electionTimeout.toMillis();
