@@ -85,8 +85,10 @@ public final class RequestMetrics implements RequestObserver {
 
     @Override
     public void onWrite(String type, @Nullable ApiError error, long nanos) {
-        Objects.requireNonNull(writes.get(type)).observe(error == null, nanos);
-        if (error != null && error.code() == UNAVAILABLE) {
+        // As in etcd, a write that was applied with an error, such as an unknown lease, counts as a success.
+        boolean failed = error != null && error.code() == UNAVAILABLE;
+        Objects.requireNonNull(writes.get(type)).observe(!failed, nanos);
+        if (failed) {
             metrics.proposalsFailed.inc();
         }
     }

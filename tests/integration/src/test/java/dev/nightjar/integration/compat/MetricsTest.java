@@ -71,6 +71,7 @@ class MetricsTest {
             "etcd_cluster_version{cluster_version=\"3.7\"}",
             "etcd_server_apply_duration_seconds_count{op=\"Put\",success=\"true\",version=\"v3\"}",
             "etcd_server_request_duration_seconds_count{success=\"true\",type=\"ReadonlyTxn\"}",
+            "etcd_server_request_duration_seconds_count{success=\"true\",type=\"LeaseRevoke\"}",
             handledSeries("OK", "Put", "KV", "unary"),
             handledSeries("InvalidArgument", "Put", "KV", "unary"),
             handledSeries("Canceled", "Watch", "Watch", "bidi_stream"));
@@ -127,8 +128,9 @@ class MetricsTest {
                     .build();
             var _ = api.kv().put(put);
         }
-        var _ = api.lease()
-                .leaseRevoke(LeaseRevokeRequest.newBuilder().setID(lease).build());
+        var revoke = LeaseRevokeRequest.newBuilder().setID(lease).build();
+        var _ = api.lease().leaseRevoke(revoke);
+        assertThatThrownBy(() -> api.lease().leaseRevoke(revoke)).hasMessageContaining("lease not found");
         RequestOp put = RequestOp.newBuilder()
                 .setRequestPut(ApiClient.putRequest("d", ApiClient.ZERO))
                 .build();
