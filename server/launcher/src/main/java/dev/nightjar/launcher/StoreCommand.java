@@ -7,6 +7,7 @@ package dev.nightjar.launcher;
 import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.fs.FileSystem;
 import dev.nightjar.mvcc.offline.StoreStats;
+import dev.nightjar.node.RaftIndex;
 import dev.nightjar.node.datadir.OfflineDataDirectory;
 import dev.nightjar.node.datadir.UnusableFilesException;
 import java.io.IOException;
@@ -125,6 +126,10 @@ final class StoreCommand extends Subcommand {
                 Stat.of("compacted revision", "compactedRevision", compactedRevision, compactedRevision >= 0),
                 Stat.of("applied index", "appliedIndex", storeStats.last().appliedIndex()),
                 Stat.of("applied term", "appliedTerm", storeStats.last().appliedTerm()),
+                Stat.of(
+                        "Raft index",
+                        "raftIndex",
+                        RaftIndex.reported(storeStats.last().appliedIndex(), revision)),
                 Stat.of("segments", "segments", storeStats.segments()),
                 Stat.of("bytes", "bytes", storeStats.bytes()),
                 Stat.of("bytes in use", "bytesInUse", storeStats.bytesInUse()),

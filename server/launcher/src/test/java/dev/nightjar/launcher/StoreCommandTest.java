@@ -181,6 +181,7 @@ class StoreCommandTest {
         assertThat(run(Map.of(), "store", "stat", "--data-dir=" + data)).isZero();
         assertThat(text(out).lines()).first().isEqualTo("keys                     0");
         assertThat(text(out).lines()).contains("compacted revision       -", "snapshots                0");
+        assertThat(text(out)).containsPattern("\nRaft index +[1-9]");
 
         assertThat(run(Map.of(), "store", "stat", "-w", "json", "--data-dir=" + data))
                 .isZero();

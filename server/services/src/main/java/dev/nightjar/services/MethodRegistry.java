@@ -78,17 +78,13 @@ public final class MethodRegistry {
         });
     }
 
-    /** Registers a unary method with an empty request. The handler receives whether the given header is present. */
-    public void unaryWithFlag(
-            MethodDescriptor<? extends Message, ?> method,
-            AccessPolicy policy,
-            String header,
-            BiConsumer<UnaryCall, Boolean> handler) {
+    /** Gives the calls of a registered unary method another handler if they have a header. */
+    public <M extends Message> void unaryIfHeader(
+            MethodDescriptor<M, ?> method, AccessPolicy policy, String header, BiConsumer<UnaryCall, M> handler) {
         String name = method.getFullMethodName();
-        unary(method, policy, (call, _) -> handler.accept(call, true));
-        RawHandler flagged = Objects.requireNonNull(handlers.get(name));
-        unary(method, policy, (call, _) -> handler.accept(call, false));
         RawHandler plain = Objects.requireNonNull(handlers.get(name));
+        unary(method, policy, handler);
+        RawHandler flagged = Objects.requireNonNull(handlers.get(name));
         handlers.put(name, (call, headers) -> (headers.contains(header) ? flagged : plain).start(call, headers));
     }
 

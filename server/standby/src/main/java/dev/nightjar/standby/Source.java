@@ -15,6 +15,8 @@ import dev.nightjar.fs.FileErrors;
 import dev.nightjar.proto.internal.StandbyState;
 import dev.nightjar.proto.v1.SourceAddress;
 import dev.nightjar.proto.v1.SourceAddress.Outcome;
+import io.grpc.Metadata;
+import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
@@ -76,12 +78,17 @@ final class Source implements AutoCloseable {
                 .filter(url -> !endpoints.contains(url) && url.startsWith("https:") == tls)
                 .toList();
         mayBeFenced = state.getLastFence() != 0;
+        // Nightjar otherwise adds its revision to the Raft index, which would hide that a restore has shortened the
+        // log.
+        Metadata headers = new Metadata();
+        headers.put(Metadata.Key.of("nightjar-log-index", Metadata.ASCII_STRING_MARSHALLER), "true");
         var settings = new MemberConnection.Settings(
                 TlsSource.ofPemFiles(config.caFile(), config.certFile(), config.keyFile()),
                 "",
                 credentials(config),
                 channel -> channel.keepAliveTime(KEEP_ALIVE_SECONDS, TimeUnit.SECONDS)
-                        .keepAliveTimeout(2 * KEEP_ALIVE_SECONDS, TimeUnit.SECONDS));
+                        .keepAliveTimeout(2 * KEEP_ALIVE_SECONDS, TimeUnit.SECONDS)
+                        .intercept(MetadataUtils.newAttachHeadersInterceptor(headers)));
         threads = new CallbackThreads(Errors.CLIENT_CLOSED);
         connector = new NettyConnector(settings, threads);
     }

@@ -5,6 +5,7 @@
 package dev.nightjar.member.bootstrap;
 
 import dev.nightjar.config.ServerUrl;
+import dev.nightjar.node.RaftIndex;
 import dev.nightjar.node.datadir.Volume;
 import java.util.List;
 
@@ -55,7 +56,8 @@ sealed interface PeerState {
             return "has data but no quorum"
                     + (applied.index() == 0
                             ? ""
-                            : " (revision " + applied.revision() + ", Raft index " + applied.index() + ")");
+                            : " (revision " + applied.revision() + ", Raft index "
+                                    + RaftIndex.reported(applied.index(), applied.revision()) + ")");
         }
     }
 

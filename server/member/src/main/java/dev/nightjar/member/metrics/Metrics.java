@@ -53,9 +53,9 @@ public final class Metrics {
     final CallbackMetric leaderChangesSeen = registry.callbackCounter(
             "etcd_server_leader_changes_seen_total", "Leader changes seen, including the first leader.");
     final CallbackMetric proposalsCommitted =
-            registry.callbackGauge("etcd_server_proposals_committed_total", "The Raft commit index.");
+            registry.callbackGauge("etcd_server_proposals_committed_total", "The Raft commit index plus the revision.");
     final CallbackMetric proposalsApplied =
-            registry.callbackGauge("etcd_server_proposals_applied_total", "The Raft applied index.");
+            registry.callbackGauge("etcd_server_proposals_applied_total", "The Raft applied index plus the revision.");
     final CallbackMetric proposalsPending =
             registry.callbackGauge("etcd_server_proposals_pending", "Proposals awaiting a result.");
     final Counter proposalsFailed =
@@ -171,8 +171,8 @@ public final class Metrics {
             "etcd_debugging_server_lease_expired_total", "Expired leases revoked by this member.");
     final Counter leasesRenewed =
             registry.counter("etcd_debugging_lease_renewed_total", "Lease renewals served by this member.");
-    final Histogram leaseTtl =
-            registry.histogram("etcd_debugging_lease_ttl_total", "TTLs of granted leases in seconds.", 1, 24);
+    final Histogram leaseTtl = registry.histogram(
+            "etcd_debugging_lease_ttl_total", "TTLs of the leases granted via this member, in seconds.", 1, 24);
     final CallbackMetric leases = registry.callbackGauge("nightjar_lease_leases", "Live leases.");
 
     // Watches

@@ -8,6 +8,7 @@ import dev.nightjar.config.FeatureGates;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.node.ClusterAdmin;
+import dev.nightjar.node.RaftIndex;
 import dev.nightjar.node.RaftStatus;
 import dev.nightjar.node.WatchShards;
 import dev.nightjar.node.Watchdog.StorageFault;
@@ -46,9 +47,8 @@ public final class NodeMetrics {
             return fault != null && fault.stalled() ? 1 : 0;
         });
         metrics.leaderChangesSeen.bind(raft::leaderChanges);
-        metrics.proposalsCommitted.bind(() -> Math.max(raft.status().committedIndex(), store.appliedIndex()));
-        // After a restart, JRaft's index is behind the store's until there is a leader.
-        metrics.proposalsApplied.bind(() -> Math.max(raft.status().appliedIndex(), store.appliedIndex()));
+        metrics.proposalsCommitted.bind(() -> RaftIndex.reported(raft.status().committedIndex(), store));
+        metrics.proposalsApplied.bind(() -> RaftIndex.reported(raft.status().appliedIndex(), store));
         metrics.proposalsPending.bind(proposer::pendingWrites);
         metrics.slowReadIndexes.bind(barrier::timeoutCount);
         metrics.readIndexesFailed.bind(barrier::retryCount);

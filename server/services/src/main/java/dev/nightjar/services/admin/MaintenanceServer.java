@@ -12,6 +12,7 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.mvcc.FutureRevisionException;
 import dev.nightjar.mvcc.KvHash;
 import dev.nightjar.mvcc.RevisionCompactedException;
+import dev.nightjar.node.RaftIndex;
 import dev.nightjar.node.RaftStatus;
 import dev.nightjar.node.ReadPath;
 import dev.nightjar.node.WritePath;
@@ -65,6 +66,7 @@ import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.LongUnaryOperator;
 import java.util.function.Supplier;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -84,6 +86,9 @@ public final class MaintenanceServer implements MethodRegistry.Service {
 
     /** Adds warnings to the errors of a status. They are optional because Cluster API takes any error for a failure. */
     private static final String WARNINGS_HEADER = "nightjar-warnings";
+
+    /** Selects log indexes instead of {@link RaftIndex}. A standby recognizes a restored source by its shorter log. */
+    private static final String LOG_INDEX_HEADER = "nightjar-log-index";
 
     private final Defragmenter defragmenter;
     private final Consensus consensus;
@@ -136,7 +141,12 @@ public final class MaintenanceServer implements MethodRegistry.Service {
     @Override
     public void register(MethodRegistry registry) {
         AccessPolicy root = AccessPolicy.ROOT_MAINTENANCE;
-        registry.unaryWithFlag(MaintenanceGrpc.getStatusMethod(), AccessPolicy.USER, WARNINGS_HEADER, this::status);
+        var status = MaintenanceGrpc.getStatusMethod();
+        registry.unary(status, AccessPolicy.USER, (call, _) -> call.respond(status(false, false)));
+        registry.unaryIfHeader(
+                status, AccessPolicy.USER, WARNINGS_HEADER, (call, _) -> call.respond(status(true, false)));
+        registry.unaryIfHeader(
+                status, AccessPolicy.USER, LOG_INDEX_HEADER, (call, _) -> call.respond(status(false, true)));
         registry.unary(MaintenanceGrpc.getAlarmMethod(), AccessPolicy.USER_PROPOSAL, this::alarm);
         registry.unary(MaintenanceGrpc.getHashMethod(), root, (call, _) -> {
             var keys = hashes.request(0);
@@ -149,8 +159,13 @@ public final class MaintenanceServer implements MethodRegistry.Service {
         registry.serverStream(MaintenanceGrpc.getSnapshotMethod(), root, this::snapshot);
     }
 
-    private void status(UnaryCall call, boolean wantsWarnings) {
+    private StatusResponse status(boolean wantsWarnings, boolean wantsLogIndex) {
         ConsensusStatus status = raft.status();
+        LongUnaryOperator index = logIndex -> wantsLogIndex ? logIndex : RaftIndex.reported(logIndex, reads.store());
+        // The store advances meanwhile, so the values are read in ascending order.
+        ResponseHeader header = header();
+        long applied = index.applyAsLong(status.appliedIndex());
+        long committed = index.applyAsLong(status.committedIndex());
         MemberId leader = status.leader();
         ClusterVersion version = registries.version();
         DowngradeInfo.Builder downgrade = DowngradeInfo.newBuilder();
@@ -158,15 +173,15 @@ public final class MaintenanceServer implements MethodRegistry.Service {
             downgrade.setEnabled(true).setTargetVersion(version.withPatch());
         }
         StatusResponse.Builder response = StatusResponse.newBuilder()
-                .setHeader(header())
+                .setHeader(header)
                 .setVersion(Version.ETCD)
                 .setDbSize(reads.store().sizeBytes())
                 .setDbSizeInUse(reads.store().sizeInUseBytes())
                 .setDbSizeQuota(reportedQuotaBytes)
                 .setLeader(leader == null ? 0 : leader.value())
-                .setRaftIndex(status.committedIndex())
+                .setRaftIndex(committed)
                 .setRaftTerm(status.term())
-                .setRaftAppliedIndex(status.appliedIndex())
+                .setRaftAppliedIndex(applied)
                 .setIsLearner(raft.isLearner())
                 .setStorageVersion(version.withPatch())
                 .setDowngradeInfo(downgrade);
@@ -176,7 +191,7 @@ public final class MaintenanceServer implements MethodRegistry.Service {
         registries.alarms().all().forEach(alarm -> response.addErrors(toTextFormat(alarm)));
         response.addAllErrors(
                 wantsWarnings ? raft.stateLimit().warnings() : raft.stateLimit().errors());
-        call.respond(response.build());
+        return response.build();
     }
 
     private static String toTextFormat(AlarmMember alarm) {

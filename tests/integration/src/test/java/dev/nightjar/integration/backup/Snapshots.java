@@ -83,7 +83,7 @@ public final class Snapshots {
     }
 
     /** Runs {@code runNightjar snapshot}, which must succeed, and returns its output. */
-    static String runNightjar(String... arguments) {
+    public static String runNightjar(String... arguments) {
         List<String> command = new ArrayList<>(List.of("snapshot"));
         command.addAll(Arrays.asList(arguments));
         Commands.Result result = NightjarProcess.run(TIMEOUT, command.toArray(String[]::new));

@@ -53,7 +53,7 @@ class ReplicaCostTest {
                 Watchers watchers = new Watchers(replica, "key")) {
             watchers.watch(count - 5);
             watchers.subscribe(5);
-            long entries = raftIndex(api);
+            long entries = logIndex(api);
             double bytes = peerBytes(voter);
             for (int i = 1; i <= PUTS; i++) {
                 api.put("key", VALUE);
@@ -65,12 +65,13 @@ class ReplicaCostTest {
                     .isZero();
             assertThat(ServerHttp.metricSum(voter, "etcd_debugging_mvcc_events_total"))
                     .isZero();
-            return new Cost(raftIndex(api) - entries, peerBytes(voter) - bytes);
+            return new Cost(logIndex(api) - entries, peerBytes(voter) - bytes);
         }
     }
 
-    private static long raftIndex(ApiClient api) {
-        return api.maintenance().status(StatusRequest.getDefaultInstance()).getRaftIndex();
+    private static long logIndex(ApiClient api) {
+        var status = api.maintenance().status(StatusRequest.getDefaultInstance());
+        return status.getRaftIndex() - status.getHeader().getRevision();
     }
 
     private static double peerBytes(String endpoint) {

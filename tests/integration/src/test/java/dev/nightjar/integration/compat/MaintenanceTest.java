@@ -11,6 +11,7 @@ import dev.nightjar.integration.driver.ApiClient;
 import dev.nightjar.integration.driver.Await;
 import dev.nightjar.integration.driver.FreshServer;
 import dev.nightjar.integration.driver.OnEveryServer;
+import dev.nightjar.integration.driver.ServerHttp;
 import dev.nightjar.integration.driver.ServerKind;
 import dev.nightjar.integration.driver.ServerUnderTest;
 import dev.nightjar.proto.etcdserverpb.AlarmRequest;
@@ -43,6 +44,22 @@ class MaintenanceTest {
             test.accept(server);
         }
         FreshServer.deleteTree(directory);
+    }
+
+    /** OpenShift's restore script derives its revision bump from the Raft index. */
+    @Test
+    void raft_index_is_not_below_the_revision_after_concurrent_writes() throws Exception {
+        withServer(List.of(), server -> {
+            try (ApiClient api = new ApiClient(server.endpoint())) {
+                long revision = api.putConcurrently(2000, i -> ApiClient.putRequest("k" + i, ByteString.EMPTY));
+                StatusResponse status = QuotaSupport.status(api);
+                assertThat(status.getRaftAppliedIndex()).isBetween(revision, status.getRaftIndex());
+                for (String metric : List.of("applied", "committed")) {
+                    assertThat(ServerHttp.metric(server, "etcd_server_proposals_" + metric + "_total"))
+                            .isGreaterThanOrEqualTo((double) status.getRaftAppliedIndex());
+                }
+            }
+        });
     }
 
     @Test

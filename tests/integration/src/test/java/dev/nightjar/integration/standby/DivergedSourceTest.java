@@ -34,6 +34,7 @@ import dev.nightjar.integration.driver.ServerUnderTest;
 import dev.nightjar.proto.v1.StandbyStatus;
 import dev.nightjar.proto.v1.StandbyStatus.State;
 import io.grpc.Status;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
@@ -102,6 +103,40 @@ class DivergedSourceTest {
             assertOnlyForceEndsTheHalt(cluster);
             assertWritesBelowThePromotedRevisionAreReported(etcd, standby);
         }
+    }
+
+    /** No key contradicts the standby's, and the Raft index that Nightjar reports to clients has passed the old one. */
+    @Test
+    void standby_halts_if_a_nightjar_source_has_a_shorter_log() {
+        Cluster source = fixture.own(Cluster.start(ServerKind.NIGHTJAR, fixture.path("source"), 1));
+        ApiClient api = source.api(0);
+        api.put("old", "1");
+        Path older = Snapshots.save(api, fixture.path("older.db"));
+        write(api, 2 * OLD_REVISIONS, "original");
+        ApiClient standby =
+                fixture.startStandby(1, fixture.relayedStandbyOf(source)).api(0);
+        awaitEqualHashes(api, standby);
+        String hash = hash(standby);
+
+        fixture.disconnect();
+        source.server(0).kill();
+        FreshServer.deleteTree(source.server(0).dataDirectory());
+        var _ = Snapshots.runNightjar(
+                "restore",
+                older.toString(),
+                "--data-dir=" + source.server(0).dataDirectory(),
+                "--name=m0",
+                "--initial-cluster=m0=" + source.peerUrl(0),
+                "--initial-advertise-peer-urls=" + source.peerUrl(0));
+        restart(source);
+        eventually(api::revision);
+        api.compact(overwrite(api, 5 * OLD_REVISIONS));
+        fixture.reconnect();
+
+        StandbyStatus status = awaitStatus(
+                standby,
+                current -> current.getState() == State.HALTED || !hash(standby).equals(hash));
+        assertThat(status.getError()).contains("its Raft log ends at");
     }
 
     @Test

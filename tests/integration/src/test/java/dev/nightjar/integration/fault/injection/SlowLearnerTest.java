@@ -66,7 +66,7 @@ class SlowLearnerTest {
                 if (learner) {
                     var _ = joined.get();
                 }
-                long start = status(leader).getRaftIndex();
+                long start = status(leader).getHeader().getRevision();
                 var _ = writer.scheduleAtFixedRate(
                         () -> {
                             var _ = leader.asyncKv().put(ApiClient.putRequest("large", VALUE));
@@ -74,7 +74,10 @@ class SlowLearnerTest {
                         0,
                         20,
                         TimeUnit.MILLISECONDS);
-                Await.until("a lag of seconds", TIMEOUT, () -> status(leader).getRaftIndex() > start + 250);
+                Await.until(
+                        "a lag of seconds",
+                        TIMEOUT,
+                        () -> status(leader).getHeader().getRevision() > start + 250);
 
                 if (learner) {
                     MemberPromoteRequest promote =
