@@ -8,7 +8,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 
 /**
- * The server-wide limit on heap used to build responses. Thread-safe.
+ * The store's view of the server's memory pool: the heap that reads may use to build responses. Thread-safe.
  *
  * <p>A small request can read the whole store many times over. Without a limit it could exhaust the heap, and do so
  * again at every restart when the log is replayed. Memory that grows with the data read is therefore acquired here
@@ -22,15 +22,20 @@ public final class ResponseBudget {
     /** For reads that are known to be small. */
     public static final ResponseBudget UNLIMITED = new ResponseBudget(Long.MAX_VALUE);
 
+    private final AtomicLong usedBytes;
     private final LongSupplier limitBytes;
-    private final AtomicLong usedBytes = new AtomicLong();
 
+    /** Creates a budget that belongs to no pool. */
     public ResponseBudget(long limitBytes) {
-        this(() -> limitBytes);
+        this(new AtomicLong(), () -> limitBytes);
     }
 
-    /** @param limitBytes may change at any time */
-    public ResponseBudget(LongSupplier limitBytes) {
+    /**
+     * @param usedBytes the pool's counter
+     * @param limitBytes may change at any time
+     */
+    public ResponseBudget(AtomicLong usedBytes, LongSupplier limitBytes) {
+        this.usedBytes = usedBytes;
         this.limitBytes = limitBytes;
     }
 

@@ -48,14 +48,14 @@ public final class NodeReplication {
     public final ClusterClock clock;
     public final Proposer proposer;
     public final WritePath writes;
+    public final StateLimit stateLimit;
+    public final StoreQuota quota;
     public final LeaseProposer leaseProposer;
     public final LeaseRouter leaseRouter;
     public final CommitMonitor commits;
 
     final Proposer.Timeouts timeouts;
     final Watchdog watchdog;
-    final StateLimit stateLimit;
-    final StoreQuota quota;
 
     private final NodeThreads threads;
     private final NodeState state;
@@ -120,8 +120,7 @@ public final class NodeReplication {
                 timeouts,
                 settings.budget().backlogBytes(),
                 quota);
-        writes = new WritePath(
-                proposer, stateLimit, quota, state.storeMaintenance, automaticActions, readBarrier, threads);
+        writes = new WritePath(proposer, state.storeMaintenance, automaticActions, threads.ticker);
 
         leaseProposer = new LeaseProposer(
                 lessor,

@@ -62,8 +62,7 @@ public final class NodeState {
             CompletableFuture<Throwable> stopped) {
         MemberId self = files.identity().memberId();
         pool = settings.pool();
-        responseBudget = new ResponseBudget(
-                () -> pool.used(Resource.HEAP, Use.CURSORS) + Math.max(0, pool.free(Resource.HEAP)) / 2);
+        responseBudget = new ResponseBudget(pool.readBytes(), pool::readLimit);
         MvccStore writer = files.writableStore();
         store = writer;
         compaction = writer::compaction;
@@ -107,14 +106,12 @@ public final class NodeState {
 
     /** Tells the pool what the server holds. The cache of recent changes shrinks when it exceeds the free memory. */
     void updateMemoryUse() {
-        long unreservedBytes = Math.max(0, responseBudget.usedBytes() - pool.used(Resource.HEAP, Use.CURSORS));
         long freeHeapBytes = pool.free(Resource.HEAP);
         long replacedBytes = retentionLimiter.limitReplacedIndexes(store.replacedHeapBytes(), freeHeapBytes);
         pool.setServerUse(
                 Resource.HEAP,
                 Use.CACHES,
                 watches.limitHistory(freeHeapBytes)
-                        + unreservedBytes
                         + replacedBytes
                         + store.compaction().heapBytes());
         pool.setServerUse(

@@ -256,8 +256,8 @@ final class NodeTest {
     void exceeded_quota_rejects_the_write_and_raises_the_alarm() throws Exception {
         try (Node node = start(1)) {
             CompletableFuture<@Nullable ApiError> error = new CompletableFuture<>();
-            assertThat(node.replication.writes.requestSpace(0)).isNull();
-            assertThat(Objects.requireNonNull(node.replication.writes.requestSpace(1))
+            assertThat(node.replication.quota.requestSpace(0)).isNull();
+            assertThat(Objects.requireNonNull(node.replication.quota.requestSpace(1))
                             .tryComplete(Runnable::run, error::complete))
                     .isTrue();
             assertThat(error.get()).isEqualTo(ApiError.NO_SPACE);

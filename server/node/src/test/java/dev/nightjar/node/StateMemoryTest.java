@@ -44,9 +44,7 @@ class StateMemoryTest {
         small = new MemberId(leader.value() % 3 + 1);
         while (cluster.node(leader).state.store.indexBytes() < 4 << 20) {
             long revision = cluster.node(leader).state.store.publishedRevision();
-            assertThat(put(leader, revision + "k".repeat(500), 500, false)
-                            .join()
-                            .errorOrNull())
+            assertThat(put(leader, revision + "k".repeat(500), 500).join().errorOrNull())
                     .isNull();
         }
         ThreeNodeCluster.ALL.forEach(cluster::contents);
@@ -67,44 +65,43 @@ class StateMemoryTest {
             assertThat(limit.warnings()).singleElement().asString().contains("81%", "member " + small, "compact");
             assertThat(limit.errors()).isEmpty();
         });
-        assertThat(put(leader, "old", 1, false).join().errorOrNull()).isNull();
+        assertThat(put(leader, "old", 1).join().errorOrNull()).isNull();
 
         setUsedPercent(95);
         assertThat(limits()).allMatch(limit -> limit.errors().size() == 1 && !limit.isIndexFull());
-        assertThat(put(leader, "new", 1, false).join().errorOrNull()).isEqualTo(ApiError.NO_MEMORY_FOR_KEYS);
-        assertThat(put(leader, "old", 1, false).join().errorOrNull()).isNull();
+        assertThat(put(leader, "new", 1).join().errorOrNull()).isEqualTo(ApiError.NO_MEMORY_FOR_KEYS);
+        assertThat(put(leader, "old", 1).join().errorOrNull()).isNull();
         assertThat(cluster.node(leader).pool.rejections(Use.STATE)).isOne();
     }
 
     @Test
-    void put_waits_for_a_compaction_which_also_lowers_the_charge() {
+    void running_compaction_makes_a_shortage_reclaimable_and_lowers_the_charge() {
         ByteString all = ByteString.copyFrom(new byte[1]);
         var delete =
                 DeleteRangeRequest.newBuilder().setKey(all).setRangeEnd(all).build();
-        var _ = submit(leader, CommandType.DELETE_RANGE, delete, false).join();
-        var _ = put(leader, "old", 1, false).join();
+        var _ = submit(leader, CommandType.DELETE_RANGE, delete).join();
+        var _ = put(leader, "old", 1).join();
         setUsedPercent(101);
-        assertThat(put(small, "old", 1, false).join().errorOrNull()).isEqualTo(ApiError.NO_MEMORY_FOR_KEYS);
+        assertThat(put(small, "old", 1).join().errorOrNull()).isEqualTo(ApiError.NO_MEMORY_FOR_KEYS);
         Node node = cluster.node(small);
         assertThat(node.raft.stateLimit().isIndexFull()).isTrue();
         CompletableFuture<Boolean> resumed = new CompletableFuture<>();
         node.threads.maintenance.execute(resumed::join);
-        CompletableFuture<Result> waiting;
         try {
             var compact = CompactionRequest.newBuilder()
                     .setRevision(node.state.store.publishedRevision())
                     .build();
-            var _ = submit(leader, CommandType.COMPACTION, compact, false).join();
+            var _ = submit(leader, CommandType.COMPACTION, compact).join();
 
-            waiting = put(small, "new", 1, false);
-
-            assertThat(put(small, "canceled", 1, true).join().errorOrNull()).isEqualTo(ApiError.TOO_MANY_REQUESTS);
-            assertThat(waiting).isNotDone();
+            var _ = cluster.contents(small);
+            PendingWrite write = PendingWrite.of(CommandType.PUT, new byte[0], Runnable::run, _ -> {});
+            assertThat(node.replication.stateLimit.admit(write, StateGrowth.of(ByteString.copyFromUtf8("new"), 0)))
+                    .returns(true, StateLimit.Shortage::reclaimable);
         } finally {
             resumed.complete(true);
         }
-        assertThat(waiting.join().errorOrNull()).isNull();
         ThreeNodeCluster.await(() -> node.pool.used(Resource.OFF_HEAP, Use.STATE) < 2 << 20);
+        assertThat(put(small, "new", 1).join().errorOrNull()).isNull();
     }
 
     private List<StateLimit> limits() {
@@ -126,20 +123,28 @@ class StateMemoryTest {
                 .join();
     }
 
-    private CompletableFuture<Result> put(MemberId member, String suffix, int keys, boolean canceled) {
+    private CompletableFuture<Result> put(MemberId member, String suffix, int keys) {
         TxnRequest.Builder txn = TxnRequest.newBuilder();
         for (int i = 0; i < keys; i++) {
             txn.addSuccessBuilder().getRequestPutBuilder().setKey(ByteString.copyFromUtf8(i + "/" + suffix));
         }
-        return submit(member, CommandType.TXN, txn.build(), canceled);
+        return submit(member, CommandType.TXN, txn.build());
     }
 
-    private CompletableFuture<Result> submit(MemberId member, CommandType type, MessageLite request, boolean canceled) {
+    private CompletableFuture<Result> submit(MemberId member, CommandType type, MessageLite request) {
         CompletableFuture<Result> result = new CompletableFuture<>();
         EventLoop loop = cluster.loop(member);
         PendingWrite write = PendingWrite.of(type, request.toByteArray(), loop, result::complete);
         StateGrowth growth = request instanceof TxnRequest txn ? StateGrowth.of(txn) : StateGrowth.NONE;
-        loop.execute(() -> cluster.node(member).replication.writes.submit(write, growth, () -> canceled));
+        NodeReplication replication = cluster.node(member).replication;
+        loop.execute(() -> {
+            StateLimit.Shortage shortage = replication.stateLimit.admit(write, growth);
+            if (shortage == null) {
+                replication.writes.submit(write);
+            } else {
+                write.fail(replication.stateLimit.reject(shortage));
+            }
+        });
         return result;
     }
 }

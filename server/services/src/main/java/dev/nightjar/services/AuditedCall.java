@@ -37,7 +37,7 @@ sealed class AuditedCall extends ForwardingCall {
     private final String action;
     private String user = "";
 
-    /** Null unless the handler may have acted on an audited request. */
+    /** Null until the request of an audited method has reached its handler. */
     private @Nullable Map<String, String> target;
 
     private boolean ended;
@@ -61,7 +61,7 @@ sealed class AuditedCall extends ForwardingCall {
         user = caller.user();
     }
 
-    /** Called before the handler receives a message, which therefore has passed the method's access policy. */
+    /** Called before the handler receives a message. A unary request may still be denied. */
     void onRequest(ByteBuf message) {
         if (AuditPolicy.isAudited(action)
                 && method.getRequestMarshaller() instanceof PrototypeMarshaller<?> marshaller
@@ -73,11 +73,6 @@ sealed class AuditedCall extends ForwardingCall {
                 target = null; // the handler rejects it
             }
         }
-    }
-
-    /** Called if the handler has not acted on the message, and will receive it again. */
-    void onRetry() {
-        target = null;
     }
 
     /** Records the denial of one message of a stream that stays open. */

@@ -15,9 +15,9 @@ import dev.nightjar.state.auth.AuthView;
 import dev.nightjar.state.auth.Caller;
 import dev.nightjar.state.auth.RequestPermissions;
 import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.memory.ConnectionAccount;
 import io.netty.handler.codec.http2.Http2Headers;
 import java.time.Duration;
-import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -109,13 +109,23 @@ public final class Authenticator {
      * Waits for a read barrier, for a call whose authorization depends on entries that this member may not have applied.
      * Calls back on the event loop, possibly before returning, with null or the reason why the barrier failed.
      */
-    void awaitBarrier(Executor eventLoop, Wait wait, Consumer<@Nullable ApiError> callback) {
-        if (wait == Wait.FULL) {
-            readBarrier.await(eventLoop, callback);
-        } else if (raft.hasLeader()) {
-            readBarrier.await(eventLoop, BRIEF_TIMEOUT, callback);
+    void awaitBarrier(RawCall call, Wait wait, Consumer<@Nullable ApiError> callback) {
+        if (wait == Wait.FULL || raft.hasLeader()) {
+            Duration timeout = wait == Wait.FULL ? readBarrier.timeout() : BRIEF_TIMEOUT;
+            readBarrier.await(call.eventLoop(), timeout, CallTasks.charged(call, callback));
         } else {
             callback.accept(ApiError.NO_LEADER);
+        }
+    }
+
+    /** Charges a call's connection to the caller if that is a valid user or authentication is disabled. */
+    static void markConnection(RawCall call, AuthView view, @Nullable Caller caller) {
+        ConnectionAccount connection = call.memory().connection();
+        if (caller != null
+                && !connection.isAuthenticatedAs(caller.user())
+                && view.checkUser(caller) == null
+                && view.checkNotRevoked(caller) == null) {
+            connection.markAuthenticated(caller.user());
         }
     }
 

@@ -38,6 +38,14 @@ public interface Authorization {
     @Nullable
     ApiError check(Check check);
 
+    /**
+     * Like {@link #check}, but first waits for the message's one read barrier if this member's state may be too old.
+     *
+     * @param isWrite whether a denial needs a quorum, without which the call fails like a write
+     * @param retry runs after the barrier, possibly before this returns
+     */
+    Verdict authorize(Check check, boolean isWrite, Runnable retry);
+
     /** Returns the caller as of the last {@link #check}. */
     Caller caller();
 
@@ -48,13 +56,12 @@ public interface Authorization {
     Registration limitRetention(Supplier<Retention> retention, Runnable onEvicted);
 
     /**
-     * Requests redelivery of the current message after a read barrier, because this member may not have applied a
+     * Requests redelivery of a stream's current message after a read barrier, because this member may not have applied a
      * permission yet. The handler must not have acted on the message.
      *
-     * @param needsQuorum whether the call fails if the barrier does
      * @return false if the denial is final
      */
-    boolean retryAfterBarrier(boolean needsQuorum);
+    boolean retryAfterBarrier();
 
     /** Reports a final denial to the audit log. Needed only if the denial does not become the status of the call. */
     default void onDenied(ApiError error) {}
@@ -65,6 +72,6 @@ public interface Authorization {
      */
     Admission admitWatcher(long bytes);
 
-    /** Returns the status that the method reports for an error of {@link #check}. */
+    /** Returns the status that the method reports for an error. */
     Status status(ApiError error);
 }

@@ -17,11 +17,9 @@ import dev.nightjar.state.auth.AuthView;
 import dev.nightjar.state.auth.Caller;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
-import dev.nightjar.wire.memory.ConnectionAccount;
-import dev.nightjar.wire.memory.RequestReservation;
 import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.memory.StreamReservation.Admission;
-import io.grpc.MethodDescriptor;
+import io.grpc.MethodDescriptor.MethodType;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
@@ -29,14 +27,13 @@ import io.netty.buffer.Unpooled;
 import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.util.NetUtil;
 import java.net.InetSocketAddress;
-import java.util.Set;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Authorizes each message of a call before the handler parses it. Confined to the call's event loop.
+ * Authorizes a call and its messages. Confined to the call's event loop.
  *
  * <p>This member may lag behind the one that acknowledged a login or a permission change. A message therefore waits for
  * at most one read barrier, and is checked again after it, if
@@ -47,53 +44,29 @@ import org.slf4j.LoggerFactory;
  *   <li>the method's {@link AccessPolicy} requires fresher state.
  * </ul>
  *
- * <p>Reading is paused meanwhile, so a call holds at most one message. Calls with a single request are also checked
- * when their headers arrive, which rejects most unauthenticated callers before their message is assembled.
- * Bidirectional streams are never rejected here: their handlers report errors per message, as etcd does.
- *
- * <p>An authorized message may also wait for its connection or stream to be admitted to the server's memory.
+ * <p>Calls with a single request are checked when their headers arrive, which rejects unauthenticated callers before their
+ * message is assembled. The message of a unary call then waits in the {@link RequestPipeline}. That of a stream waits here,
+ * while reading is paused, so a call holds at most one. Bidirectional streams are never rejected here: their handlers report
+ * errors per message, as etcd does.
  */
 final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, Authorization {
     private static final Logger LOG = LoggerFactory.getLogger(AuthorizedCall.class);
 
-    /** With the methods for root and for anyone, these keep leases alive and let an operator repair a full member. */
-    private static final Set<String> ESSENTIAL_METHODS = Set.of(
-            "Authenticate",
-            "LeaseKeepAlive",
-            "LeaseRevoke",
-            "LeaseLeases",
-            "LeaseTimeToLive",
-            "Unlock",
-            "Resign",
-            "Range",
-            "RangeStream",
-            "DeleteRange",
-            "Compact",
-            "Status",
-            "MemberList",
-            "Alarm");
+    record Method(String name, MethodType type, AccessPolicy policy, CallAdmission admission) {}
 
-    /**
-     * A method and its calls.
-     *
-     * @param longLived whether a call may last until its client ends it
-     * @param essential whether it is served even if its connection cannot be admitted
-     */
-    record Method(String name, AccessPolicy policy, boolean bidirectional, boolean longLived, boolean essential) {
-        static Method of(MethodDescriptor<?, ?> method, AccessPolicy policy) {
-            boolean streaming =
-                    !method.getType().serverSendsOneMessage() && !"RangeStream".equals(method.getBareMethodName());
-            return new Method(
-                    method.getFullMethodName(),
-                    policy,
-                    !method.getType().clientSendsOneMessage(),
-                    streaming || policy == AccessPolicy.LOCK_WITH_LEASE,
-                    !policy.isForUsers() || ESSENTIAL_METHODS.contains(method.getBareMethodName()));
-        }
+    private enum State {
+        READING,
+        /** The transport is delivering a message. */
+        DELIVERING,
+        /** The headers or a message wait for a barrier or for admission. Reading is paused here and in the next two states. */
+        WAITING,
+        /** The wait is over, but the handler accepts no messages. */
+        READY,
+        REDELIVERING,
+        CLOSED
     }
 
     private final RawCall transport;
-    private final ConnectionAccount connection;
     private final Method method;
     private final Authenticator authenticator;
     private final RetentionLimiter readers;
@@ -102,33 +75,22 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     private final boolean bidirectional;
     private final Handler handler;
     private final @Nullable AuditedCall audited;
+
+    private State state = State.READING;
     private @Nullable Listener listener;
     private Caller caller = Caller.ANONYMOUS;
-    private Barrier barrier = Barrier.NOT_STARTED;
-    private @Nullable ApiError barrierError;
 
-    /** Whether the current message fails if its barrier does. */
-    private boolean needsQuorum;
+    /** The barrier of the current message or of the headers; null until one has ended. */
+    private @Nullable Barrier barrier;
 
-    /** The message that waits for the barrier; a heap copy, so that it pins no network buffer. */
+    /** A heap copy, so that it pins no network buffer. */
     private byte @Nullable [] pendingMessage;
 
-    private boolean admitted;
-    private boolean awaitingMemory;
-    private boolean paused;
-    private boolean delivering;
-    private boolean resuming;
-    private boolean redeliver;
     private boolean handlerReads = true;
     private boolean halfClosePending;
-    private boolean closed;
 
-    /** The state of the barrier for the current message, or for the headers. */
-    private enum Barrier {
-        NOT_STARTED,
-        PENDING,
-        DONE
-    }
+    /** @param error why the barrier has failed; a message that needs a quorum then fails with it */
+    private record Barrier(@Nullable ApiError error) {}
 
     private AuthorizedCall(
             RawCall call,
@@ -139,30 +101,29 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
             Handler handler) {
         super(call);
         this.transport = call;
-        this.connection = call.memory().connection();
         this.method = method;
         this.authenticator = authenticator;
         this.readers = readers;
         this.policy = method.policy;
         this.credentials = authenticator.credentials(call, headers, policy);
-        this.bidirectional = method.bidirectional;
+        this.bidirectional = !method.type.clientSendsOneMessage();
         this.handler = handler;
         this.audited = call instanceof AuditedCall auditedCall ? auditedCall : null;
     }
 
     /**
      * Wraps the handler of a method. That of a bidirectional stream starts at once and must {@link #check} each message; any
-     * other starts once its request is authorized.
+     * other starts with its request.
      */
     static RawHandler wrap(Method method, Authenticator authenticator, RetentionLimiter readers, Handler handler) {
         return (call, headers) -> {
             AuthorizedCall authorized = new AuthorizedCall(call, headers, method, authenticator, readers, handler);
-            if (method.bidirectional) {
+            if (authorized.bidirectional) {
                 AuthView view = authenticator.view();
-                authorized.markConnection(view, authorized.credentials.caller(view));
+                Authenticator.markConnection(call, view, authorized.credentials.caller(view));
                 var _ = authorized.listener();
-            } else {
-                authorized.checkHeaders();
+            } else if (authorized.check(Check.NONE) != null) {
+                authorized.process(null);
             }
             return authorized;
         };
@@ -179,9 +140,14 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     @Override
     public @Nullable ApiError check(Check check) {
         AuthView view = authenticator.view();
+        ApiError error = checkCaller(view);
+        return error == null ? checkPermission(view, check) : error;
+    }
+
+    private @Nullable ApiError checkCaller(AuthView view) {
         Caller current = credentials.caller(view);
         if (current == null) {
-            if (barrier == Barrier.DONE || !credentials.isAhead(view)) {
+            if (barrier != null || !credentials.isAhead(view)) {
                 credentials.logInvalidToken();
             }
             return ApiError.INVALID_AUTH_TOKEN;
@@ -190,14 +156,39 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         if (audited != null) {
             audited.onAuthenticated(current);
         }
-        if (!connection.isAuthenticatedAs(current.user())) {
-            markConnection(view, current);
+        Authenticator.markConnection(transport, view, current);
+        return view.enabled() ? policy.check(view, current) : null;
+    }
+
+    private @Nullable ApiError checkPermission(AuthView view, Check check) {
+        return view.enabled() ? check.apply(authenticator.permissions(view, caller)) : null;
+    }
+
+    @Override
+    public Verdict authorize(Check check, boolean isWrite, Runnable retry) {
+        AuthView view = authenticator.view();
+        ApiError invalidCaller = checkCaller(view);
+        ApiError error = invalidCaller == null ? checkPermission(view, check) : invalidCaller;
+        // Clusters that never had a root user skip the barrier.
+        boolean needsFreshState =
+                policy.freshness() != Freshness.LOCAL && (policy.ignoresCredentials() || view.hasRootUser());
+        boolean linearizable = needsFreshState && policy.freshness() == Freshness.LINEARIZABLE;
+        boolean needsQuorum = invalidCaller == null && (linearizable || (isWrite && error != null));
+        if (barrier == null && (error != null || needsFreshState || credentials.isAhead(view))) {
+            return awaitBarrier(needsQuorum, retry);
+        } else if (barrier != null && barrier.error != null && needsQuorum) {
+            error = barrier.error;
         }
-        if (!view.enabled()) {
-            return null;
-        }
-        ApiError error = policy.check(view, current);
-        return error == null ? check.apply(authenticator.permissions(view, current)) : error;
+        return error == null ? Verdict.PASS : new Verdict.Reject(status(error));
+    }
+
+    private Verdict awaitBarrier(boolean needsQuorum, Runnable retry) {
+        Wait wait = needsQuorum || credentials.isAhead(authenticator.view()) ? Wait.FULL : Wait.BRIEF;
+        authenticator.awaitBarrier(transport, wait, error -> {
+            barrier = new Barrier(error);
+            retry.run();
+        });
+        return Verdict.WAIT;
     }
 
     @Override
@@ -212,13 +203,6 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         return new RetentionLimiter.Client(address, caller.user(), method.name);
     }
 
-    /** Charges the connection to the caller if that is a valid user or auth is disabled. */
-    private void markConnection(AuthView view, @Nullable Caller current) {
-        if (current != null && view.checkUser(current) == null && view.checkNotRevoked(current) == null) {
-            connection.markAuthenticated(current.user());
-        }
-    }
-
     @Override
     public Caller caller() {
         return caller;
@@ -230,16 +214,22 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     }
 
     @Override
-    public boolean retryAfterBarrier(boolean needsQuorum) {
-        if (!delivering || barrier != Barrier.NOT_STARTED) {
+    public boolean retryAfterBarrier() {
+        if ((state != State.DELIVERING && state != State.REDELIVERING) || barrier != null) {
             return false;
         }
-        this.needsQuorum = needsQuorum;
-        redeliver = true;
-        if (audited != null) {
-            audited.onRetry();
-        }
+        state = State.WAITING;
+        var _ = awaitBarrier(false, this::wake);
         return true;
+    }
+
+    @Override
+    public Admission admitWatcher(long bytes) {
+        Admission admission = method.admission.admit(transport, bytes, this::wake, this::reject);
+        if (admission == Admission.WAITING) {
+            state = State.WAITING;
+        }
+        return admission;
     }
 
     @Override
@@ -254,156 +244,78 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
         return policy.status(error);
     }
 
-    private void checkHeaders() {
-        ApiError error = check(Check.NONE);
-        if (error == null) {
-            return;
-        }
-        if (barrier == Barrier.NOT_STARTED) {
-            await(credentials.isAhead(authenticator.view()) ? Wait.FULL : Wait.BRIEF, null);
-        } else {
-            reject(status(error));
-        }
-    }
-
     @Override
     public void onMessage(ByteBuf message) {
-        if (closed) {
-            return;
-        }
-        if (barrier == Barrier.PENDING) {
-            pendingMessage = ByteBufUtil.getBytes(message); // the gateway may have parsed it before it started the call
-        } else if (listener != null && !bidirectional) {
+        if (state == State.WAITING) {
+            pause(message); // the gateway may have parsed it before it started the call
+        } else if (state != State.CLOSED && listener != null && !bidirectional) {
             listener.onMessage(message); // an extra message, which the handler rejects
-        } else {
-            barrier = Barrier.NOT_STARTED;
-            barrierError = null;
-            admit(message);
-        }
-    }
-
-    private void admit(ByteBuf message) {
-        ApiError error = bidirectional ? null : check(Check.NONE);
-        AuthView view = authenticator.view();
-        boolean login = policy.ignoresCredentials();
-        // Clusters that never had a root user skip the barrier.
-        boolean requiresBarrier =
-                error == null && policy.freshness() != Freshness.LOCAL && (login || view.hasRootUser());
-        needsQuorum |= requiresBarrier && policy.freshness() == Freshness.LINEARIZABLE;
-        if (barrier == Barrier.NOT_STARTED) {
-            boolean ahead = credentials.isAhead(view);
-            if (error != null || ahead || requiresBarrier) {
-                await(ahead || needsQuorum ? Wait.FULL : Wait.BRIEF, message);
-                return;
+        } else if (state != State.CLOSED) {
+            barrier = null;
+            if (method.type == MethodType.UNARY) {
+                deliver(message);
+            } else {
+                state = State.DELIVERING;
+                process(message);
             }
         }
-        if (error != null) {
-            reject(status(error));
-        } else if (needsQuorum && barrierError != null) {
-            reject(status(barrierError));
-        } else if (tryAdmitCall(message)) {
-            deliver(message);
-        }
     }
 
-    /** Returns false if the call was rejected, or the message waits. */
-    private boolean tryAdmitCall(ByteBuf message) {
-        if (admitted || !connection.isAuthenticated() || (connection.isAdmitted() && !method.longLived)) {
-            return true;
+    /** @param message null if only the headers have arrived */
+    private void process(@Nullable ByteBuf message) {
+        Verdict verdict = Verdict.PASS;
+        if (!bidirectional) {
+            verdict = authorize(Check.NONE, false, this::wake);
+        } else if (barrier == null && credentials.isAhead(authenticator.view())) {
+            verdict = awaitBarrier(false, this::wake);
         }
-        Admission admission = admitMemory(0, !method.essential);
-        admitted = admission == Admission.GRANTED;
-        if (admitted || method.essential) {
-            return true;
+        if (verdict instanceof Verdict.Pass && message != null && method.type != MethodType.UNARY) {
+            verdict = method.admission.admit(transport, this::wake, this::reject);
         }
-        if (admission == Admission.WAITING) {
+        switch (verdict) {
+            case Verdict.Pass _ -> {
+                if (message != null) {
+                    deliver(message);
+                }
+            }
+            case Verdict.Wait _ -> state = State.WAITING;
+            case Verdict.Reject(Status status) -> reject(status);
+        }
+        if (state == State.WAITING) {
             pause(message);
-        } else {
-            reject(Statuses.status(
-                    method.longLived ? ApiError.NO_MEMORY_FOR_STREAM : ApiError.NO_MEMORY_FOR_CONNECTION));
+        } else if (state != State.CLOSED) {
+            state = State.READING;
         }
-        return false;
-    }
-
-    @Override
-    public Admission admitWatcher(long bytes) {
-        return admitMemory(bytes, true);
-    }
-
-    private Admission admitMemory(long bytes, boolean wait) {
-        memory().stream().onEvicted(() -> reject(Statuses.status(ApiError.NO_MEMORY_FOR_STREAM)));
-        Admission admission = memory().stream().admit(method.longLived, bytes, wait ? this::onMemory : null);
-        awaitingMemory = admission == Admission.WAITING;
-        return admission;
-    }
-
-    private void onMemory() {
-        awaitingMemory = false;
-        resumeGuarded();
     }
 
     private void deliver(ByteBuf message) {
-        int start = message.readerIndex();
-        RequestReservation request = memory().request();
         if (bidirectional) {
-            var _ = request.tryRetain(0); // stream handlers do not keep their messages; shrinking cannot fail
+            CallTasks.releaseMessage(transport); // stream handlers do not keep their messages
         }
         if (audited != null) {
             audited.onRequest(message);
         }
-        delivering = true;
-        try {
-            listener().onMessage(message);
-        } finally {
-            delivering = false;
-        }
-        if (!redeliver && !awaitingMemory) {
-            return;
-        }
-        if (!request.tryDeliver(message.readerIndex(start).readableBytes())) {
-            reject(ResourcePool.TOO_MANY_BYTES);
-        } else if (awaitingMemory) {
-            pause(message);
-        } else {
-            redeliver = false;
-            await(needsQuorum ? Wait.FULL : Wait.BRIEF, message);
+        int start = message.readerIndex();
+        listener().onMessage(message);
+        if (state == State.WAITING) {
+            message.readerIndex(start); // for the redelivery
         }
     }
 
     private void pause(@Nullable ByteBuf message) {
+        if (message != null && !transport.memory().request().tryDeliver(message.readableBytes())) {
+            reject(ResourcePool.TOO_MANY_BYTES);
+            return;
+        }
         pendingMessage = message == null ? null : ByteBufUtil.getBytes(message);
-        paused = true;
         transport.setAutoRead(false);
     }
 
-    /**
-     * Waits for a barrier and then checks again.
-     *
-     * @param message null if only the headers have arrived
-     */
-    private void await(Wait wait, @Nullable ByteBuf message) {
-        barrier = Barrier.PENDING;
-        memory().request().addTasks(1);
-        authenticator.awaitBarrier(eventLoop(), wait, this::onBarrier);
-        if (barrier == Barrier.PENDING) {
-            pause(message);
-        } else if (message == null) {
-            checkHeaders();
-        } else {
-            admit(message);
-        }
-    }
-
-    private void onBarrier(@Nullable ApiError error) {
-        barrier = Barrier.DONE;
-        barrierError = error;
-        memory().request().addTasks(-1);
-        resumeGuarded();
-    }
-
-    private void resumeGuarded() {
-        if (paused) {
+    /** Continues in a new task, because a barrier may end before the call has paused. */
+    private void wake() {
+        eventLoop().execute(() -> {
             try {
+                state = state == State.WAITING ? State.READY : state;
                 resume();
             } catch (RuntimeException | Error e) {
                 Supervisor.reportIfFatal(e);
@@ -411,41 +323,34 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
                 LOG.atError().setCause(e).log("call failed");
                 reject(statusOf(e, Statuses.INTERNAL_ERROR));
             }
-        }
+        });
     }
 
-    /** Continues after a wait, once the handler accepts messages. */
     private void resume() {
-        if (closed || barrier == Barrier.PENDING || awaitingMemory || delivering || resuming || !handlerReads) {
+        if (state != State.READY || !handlerReads) {
             return;
         }
         byte[] message = pendingMessage;
         pendingMessage = null;
-        resuming = true;
-        try {
-            if (message == null) {
-                checkHeaders();
-            } else {
-                admit(Unpooled.wrappedBuffer(message));
+        state = State.REDELIVERING;
+        process(message == null ? null : Unpooled.wrappedBuffer(message));
+        if (state == State.READING) {
+            if (halfClosePending) {
+                halfClosePending = false;
+                onHalfClose();
             }
-        } finally {
-            resuming = false;
+            transport.setAutoRead(handlerReads);
         }
-        if (barrier == Barrier.PENDING || awaitingMemory) {
-            return; // the message waits again
-        }
-        paused = false;
-        if (halfClosePending) {
-            halfClosePending = false;
-            onHalfClose();
-        }
-        transport.setAutoRead(handlerReads);
+    }
+
+    private boolean isPaused() {
+        return state == State.WAITING || state == State.READY || state == State.REDELIVERING;
     }
 
     @Override
     public void setAutoRead(boolean enabled) {
         handlerReads = enabled;
-        if (paused) {
+        if (isPaused()) {
             resume();
         } else {
             transport.setAutoRead(enabled);
@@ -453,7 +358,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     }
 
     private void reject(Status status) {
-        if (!closed) {
+        if (state != State.CLOSED) {
             transport.finish(status);
             onCancel(status);
         }
@@ -461,9 +366,9 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
 
     @Override
     public void onHalfClose() {
-        if (paused) {
+        if (isPaused()) {
             halfClosePending = true;
-        } else if (!closed) {
+        } else if (state != State.CLOSED) {
             listener().onHalfClose();
         }
     }
@@ -493,7 +398,7 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
 
     @Override
     protected void onClose(Status status) {
-        closed = true;
+        state = State.CLOSED;
         pendingMessage = null;
     }
 }

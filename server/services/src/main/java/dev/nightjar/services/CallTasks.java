@@ -4,12 +4,15 @@
  */
 package dev.nightjar.services;
 
+import dev.nightjar.base.Supervisor;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.memory.RequestReservation;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** Schedules the work of a call outside its event loop callbacks. */
 public final class CallTasks {
@@ -20,27 +23,50 @@ public final class CallTasks {
     private CallTasks() {}
 
     /**
-     * Runs {@code work} on an executor, and then the continuation that it returns on the call's event loop.
+     * Runs {@code work} on an executor, and passes its result or its exception to the call's event loop. The call stays
+     * charged meanwhile, even if it is cancelled.
      *
-     * <p>The call stays charged meanwhile, even if it is cancelled.
-     *
-     * @return false if the executor has been shut down
+     * @return false if the executor has rejected the work
      */
-    public static boolean tryOffload(RawCall call, Executor executor, Supplier<Runnable> work) {
+    public static <T extends @Nullable Object> boolean tryOffload(
+            RawCall call, Executor executor, Supplier<T> work, Consumer<T> onResult, Consumer<Throwable> onFailure) {
         RequestReservation request = call.memory().request();
+        request.addTasks(1);
+        Executor eventLoop = task -> call.eventLoop().execute(() -> {
+            request.addTasks(-1);
+            task.run();
+        });
         try {
             executor.execute(() -> {
-                Runnable continuation = work.get();
-                call.eventLoop().execute(() -> {
-                    request.addTasks(-1);
-                    continuation.run();
-                });
+                T result;
+                try {
+                    result = work.get();
+                } catch (RuntimeException | Error e) {
+                    Supervisor.reportIfFatal(e);
+                    eventLoop.execute(() -> onFailure.accept(e));
+                    return;
+                }
+                eventLoop.execute(() -> onResult.accept(result));
             });
-            request.addTasks(1);
             return true;
         } catch (RejectedExecutionException e) {
+            request.addTasks(-1);
             return false;
         }
+    }
+
+    /** Keeps a call charged until a callback runs on its event loop. */
+    static <T extends @Nullable Object> Consumer<T> charged(RawCall call, Consumer<T> callback) {
+        RequestReservation request = call.memory().request();
+        request.addTasks(1);
+        return value -> {
+            request.addTasks(-1);
+            callback.accept(value);
+        };
+    }
+
+    static void releaseMessage(RawCall call) {
+        var _ = call.memory().request().tryRetain(0); // shrinking cannot fail
     }
 
     /** Keeps a call charged until a task has run on any thread. Called on the event loop. */

@@ -8,6 +8,7 @@ import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
 import dev.nightjar.node.admission.RetentionLimiter;
 import dev.nightjar.services.audit.AuditLog;
+import dev.nightjar.state.ProtoParser;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.RawHandler;
 import io.grpc.MethodDescriptor;
@@ -17,6 +18,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.BiConsumer;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -31,6 +33,7 @@ public final class MethodRegistry {
 
     private final CallInterceptor interceptor;
     private final Authenticator authenticator;
+    private final RequestPipeline pipeline;
     private final RetentionLimiter readers;
     private final Duration slowThreshold;
     private final Map<String, RawHandler> handlers = new LinkedHashMap<>();
@@ -40,10 +43,12 @@ public final class MethodRegistry {
     public MethodRegistry(
             CallInterceptor interceptor,
             Authenticator authenticator,
+            RequestPipeline pipeline,
             RetentionLimiter readers,
             Duration slowThreshold) {
         this.interceptor = interceptor;
         this.authenticator = authenticator;
+        this.pipeline = pipeline;
         this.readers = readers;
         this.slowThreshold = slowThreshold;
     }
@@ -63,19 +68,24 @@ public final class MethodRegistry {
         return handlers;
     }
 
-    /** Registers a unary method whose handler receives the parsed request. */
+    /** Registers a unary method whose handler runs once the caller has passed the policy. */
     public <M extends Message> void unary(
             MethodDescriptor<M, ?> method, AccessPolicy policy, BiConsumer<UnaryCall, M> handler) {
+        described(method, policy, (call, request) -> Request.of(() -> handler.accept(call, request)));
+    }
+
+    /** Registers a unary method whose handler describes the parsed request, without acting on it. */
+    public <M extends Message> void described(
+            MethodDescriptor<M, ?> method, AccessPolicy policy, BiFunction<UnaryCall, M, Request> handler) {
         var marshaller = (PrototypeMarshaller<M>) method.getRequestMarshaller();
         Parser<? extends Message> parser =
                 Objects.requireNonNull(marshaller.getMessagePrototype()).getParserForType();
         Class<M> type = marshaller.getMessageClass();
-        rawUnary(method, policy, (call, message) -> {
-            Message request = call.parse(parser, message);
-            if (request != null) {
-                handler.accept(call, type.cast(request));
-            }
-        });
+        rawUnary(
+                method,
+                policy,
+                (call, message) ->
+                        handler.apply(call, type.cast(ProtoParser.parseRequest(parser, message.nioBuffer()))));
     }
 
     /** Gives the calls of a registered unary method another handler if they have a header. */
@@ -91,8 +101,9 @@ public final class MethodRegistry {
     /** Registers a unary method whose handler parses the request itself. */
     public void rawUnary(MethodDescriptor<?, ?> method, AccessPolicy policy, UnaryCall.Handler handler) {
         CallLog log = CallLog.of(method.getFullMethodName(), slowThreshold);
-        Authorization.Handler start = (call, authorization) -> new UnaryCall(call, authorization, log, handler);
-        put(method, false, policy, start);
+        CallAdmission admission = CallAdmission.of(method, policy);
+        BiConsumer<UnaryCall, Request> submit = (call, request) -> pipeline.submit(call, admission, request);
+        put(method, false, policy, (call, authorization) -> new UnaryCall(call, authorization, log, handler, submit));
     }
 
     /** Registers a method with one request and a stream of responses. */
@@ -111,8 +122,9 @@ public final class MethodRegistry {
     }
 
     private void put(MethodDescriptor<?, ?> method, boolean stream, AccessPolicy policy, Authorization.Handler start) {
-        RawHandler handler =
-                AuthorizedCall.wrap(AuthorizedCall.Method.of(method, policy), authenticator, readers, start);
+        var described = new AuthorizedCall.Method(
+                method.getFullMethodName(), method.getType(), policy, CallAdmission.of(method, policy));
+        RawHandler handler = AuthorizedCall.wrap(described, authenticator, readers, start);
         if (auditLog != null) {
             RawHandler authorized = handler;
             Function<RawCall, AuditedCall> audit = AuditedCall.factory(auditLog, method);

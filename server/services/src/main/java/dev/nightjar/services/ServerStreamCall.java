@@ -86,7 +86,7 @@ public abstract class ServerStreamCall<M extends Message> implements RawCall.Lis
 
     /** Asks for the request to be delivered again; see {@link Authorization#retryAfterBarrier}. */
     protected final boolean retryAfterBarrier() {
-        requestReceived = !authorization.retryAfterBarrier(false);
+        requestReceived = !authorization.retryAfterBarrier();
         return !requestReceived;
     }
 

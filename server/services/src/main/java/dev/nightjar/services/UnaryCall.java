@@ -4,33 +4,23 @@
  */
 package dev.nightjar.services;
 
-import com.google.protobuf.InvalidProtocolBufferException;
-import com.google.protobuf.Message;
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.MessageLite;
-import com.google.protobuf.Parser;
 import dev.nightjar.base.Supervisor;
 import dev.nightjar.mvcc.Retention;
-import dev.nightjar.node.WritePath;
 import dev.nightjar.node.admission.RetentionLimiter.Registration;
-import dev.nightjar.node.admission.StateGrowth;
-import dev.nightjar.node.admission.StoreQuota;
-import dev.nightjar.node.proposal.PendingWrite;
-import dev.nightjar.node.proposal.ReadBarrier;
 import dev.nightjar.state.ApiError;
-import dev.nightjar.state.ProtoParser;
-import dev.nightjar.state.apply.CommandType;
-import dev.nightjar.state.apply.Result;
 import dev.nightjar.state.auth.Caller;
 import dev.nightjar.wire.RawCall;
-import dev.nightjar.wire.memory.CallAccount;
 import dev.nightjar.wire.memory.ResourcePool;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.EventLoop;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.Executor;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -39,10 +29,11 @@ import org.slf4j.LoggerFactory;
 /** A call with one request and one response. Confined to the call's event loop unless noted otherwise. */
 public final class UnaryCall implements RawCall.Listener {
 
-    /** Handles the request of a call. The buffer is valid only until the handler returns. */
+    /** Describes the request of a call. The buffer is valid only until the handler returns. */
     @FunctionalInterface
     public interface Handler {
-        void handle(UnaryCall call, ByteBuf request);
+        /** @throws IOException if the message is malformed */
+        Request describe(UnaryCall call, ByteBuf message) throws IOException;
     }
 
     /** A call that records its steps as trace spans. */
@@ -59,6 +50,7 @@ public final class UnaryCall implements RawCall.Listener {
     private final Authorization authorization;
     private final CallLog log;
     private final Handler handler;
+    private final BiConsumer<UnaryCall, Request> pipeline;
     private final long startNanos = System.nanoTime();
     private boolean requestReceived;
     private boolean closed;
@@ -68,13 +60,18 @@ public final class UnaryCall implements RawCall.Listener {
     private @Nullable Runnable memoryWaiter;
     private @Nullable Registration registration;
     private @Nullable Runnable abortHandler;
-    private @Nullable Runnable releaseActions;
 
-    UnaryCall(RawCall call, Authorization authorization, CallLog log, Handler handler) {
+    UnaryCall(
+            RawCall call,
+            Authorization authorization,
+            CallLog log,
+            Handler handler,
+            BiConsumer<UnaryCall, Request> pipeline) {
         this.call = call;
         this.authorization = authorization;
         this.log = log;
         this.handler = handler;
+        this.pipeline = pipeline;
     }
 
     public RawCall raw() {
@@ -94,7 +91,23 @@ public final class UnaryCall implements RawCall.Listener {
             return;
         }
         requestReceived = true;
-        handler.handle(this, message);
+        handle(message);
+    }
+
+    /** Lets the handler describe a message, and submits the result. */
+    public void handle(ByteBuf message) {
+        int bytes = message.readableBytes();
+        try {
+            Request request = handler.describe(this, message);
+            submit(request.command == null ? request : request.bytes(bytes)); // as in etcd, unknown fields count
+        } catch (IOException e) {
+            finish(Statuses.malformed(e));
+        }
+    }
+
+    /** Passes a further step of this call through the {@link RequestPipeline}. */
+    public void submit(Request request) {
+        pipeline.accept(this, request);
     }
 
     @Override
@@ -117,21 +130,22 @@ public final class UnaryCall implements RawCall.Listener {
         if (chunkedResponse != null) {
             chunkedResponse.advance();
         } else if (memoryWaiter != null) {
-            memoryWaiter.run();
+            Runnable waiter = memoryWaiter;
+            memoryWaiter = null;
+            waiter.run();
         }
     }
 
-    /** Returns the parsed request, or fails the call and returns null. */
-    public <M extends Message> @Nullable M parse(Parser<M> parser, ByteBuf message) {
-        try {
-            return ProtoParser.parseRequest(parser, message.nioBuffer());
-        } catch (InvalidProtocolBufferException e) {
-            finish(Statuses.malformed(e));
-            return null;
-        }
+    /** Sets what runs once when the call's account, which has denied memory, is worth asking again. */
+    void onMemoryAvailable(Runnable waiter) {
+        memoryWaiter = waiter;
     }
 
     // Authorization
+
+    Authorization authorization() {
+        return authorization;
+    }
 
     /** Returns the caller as of the last authorization. */
     public Caller caller() {
@@ -143,34 +157,11 @@ public final class UnaryCall implements RawCall.Listener {
         return authorization.writer();
     }
 
-    /**
-     * Authorizes a write before the handler has acted on it. If this returns false the handler must return: either the
-     * call has failed, or the request will be handled again after a read barrier.
-     */
-    public boolean authorizeWrite(Authorization.Check check) {
-        return authorize(check, true);
-    }
-
-    /** Like {@link #authorizeWrite}, for a request that can be rejected without a quorum. */
-    public boolean authorizeRead(Authorization.Check check) {
-        return authorize(check, false);
-    }
-
-    private boolean authorize(Authorization.Check check, boolean needsQuorum) {
-        ApiError error = authorization.check(check);
-        if (error != null && authorization.retryAfterBarrier(needsQuorum)) {
-            requestReceived = false;
-        } else if (error != null) {
-            finish(authorization.status(error));
-        }
-        return error == null;
-    }
-
     /** Authorizes the call again after it has waited. Fails the call and returns false if it is denied. */
     public boolean reauthorize(Authorization.Check check) {
         ApiError error = authorization.check(check);
         if (error != null) {
-            finish(authorization.status(error));
+            fail(error);
         }
         return error == null;
     }
@@ -212,96 +203,30 @@ public final class UnaryCall implements RawCall.Listener {
         }
     }
 
-    /** Runs the step that sends the response, and then {@link #release}. */
-    public void runFinalStep(Runnable step) {
-        runStep(step);
-        release();
-    }
-
     /**
-     * Runs a step once the call has memory for its response, unless the call is closed first.
+     * Runs {@code work} on an executor, and then a step with its result. Fails the call if the work throws.
      *
-     * @param tryReserve asks the call's {@link RawCall#memory() account}
+     * @return false if the executor has been shut down, which fails the call too
      */
-    public void afterReserving(Predicate<CallAccount> tryReserve, Runnable step) {
-        memoryWaiter = null;
-        if (closed) {
-            return;
+    @CanIgnoreReturnValue
+    public <T extends @Nullable Object> boolean offload(Executor executor, Supplier<T> work, Consumer<T> step) {
+        boolean accepted = CallTasks.tryOffload(
+                call, executor, work, result -> runStep(() -> step.accept(result)), this::failInternal);
+        if (!accepted) {
+            fail(ApiError.STOPPED);
         }
-        if (tryReserve.test(call.memory())) {
-            step.run();
-        } else {
-            memoryWaiter = () -> afterReserving(tryReserve, step);
-        }
+        return accepted;
     }
 
-    /** Runs a step once all acknowledged writes are readable, if the caller is still authorized. */
-    public void afterReadBarrier(ReadBarrier barrier, Runnable step) {
-        barrier.await(call.eventLoop(), onBarrier(step));
-    }
-
-    /** Like {@link #afterReadBarrier}, with {@link ReadBarrier#awaitKeys}. */
-    public void afterKeyBarrier(ReadBarrier barrier, Runnable step) {
-        barrier.awaitKeys(call.eventLoop(), onBarrier(step));
-    }
-
-    private Consumer<@Nullable ApiError> onBarrier(Runnable step) {
-        long barrierStartNanos = isTraced() ? System.nanoTime() : 0;
-        return error -> {
-            if (isTraced()) {
-                recordStep("read barrier", barrierStartNanos, System.nanoTime());
-            }
-            if (error != null) {
-                fail(error);
-            } else if (reauthorize()) {
-                runStep(step);
-            }
-        };
-    }
-
-    /**
-     * Runs a step once the store has space for a write, which is normally at once. A waiting request is charged with its size,
-     * so the step must not retain more than the message.
-     */
-    public void afterQuotaCheck(WritePath writes, long costBytes, Consumer<ApiError> onRejected, Runnable step) {
-        StoreQuota.SpaceRequest request = writes.requestSpace(costBytes);
-        if (request == null) {
-            step.run();
-        } else {
-            awaitSpace(request, error -> runStep(error == null ? step : () -> onRejected.accept(error)));
-        }
-    }
-
-    private void awaitSpace(StoreQuota.SpaceRequest request, Consumer<@Nullable ApiError> callback) {
-        if (!closed && !request.tryComplete(call.eventLoop(), result -> runStep(() -> callback.accept(result)))) {
-            CallTasks.retryLater(call, () -> runStep(() -> awaitSpace(request, callback)));
-        }
-    }
-
-    /** Like {@link CallTasks#tryOffload}, but fails the call if the work is rejected or throws. */
-    public void offload(Executor executor, Supplier<Runnable> work) {
-        boolean accepted = CallTasks.tryOffload(call, executor, () -> {
-            try {
-                return work.get();
-            } catch (RuntimeException | Error e) {
-                Supervisor.reportIfFatal(e);
-                return () -> runFinalStep(() -> failInternal(e));
+    /** Builds the response on an executor and sends it. If it is too large, it is built again once there is memory for it. */
+    public void respondFrom(Executor executor, Supplier<ReadResult> read) {
+        offload(executor, read, result -> {
+            if (result instanceof ReadResult.TooLarge(long bytes)) {
+                submit(Request.of(() -> respondFrom(executor, read)).response(ResponseSize.exactly(bytes)));
+            } else {
+                respond(result);
             }
         });
-        if (!accepted) {
-            runFinalStep(() -> fail(ApiError.STOPPED));
-        }
-    }
-
-    /** Proposes a command in the caller's name. The result is delivered on the event loop. */
-    public void propose(WritePath writes, CommandType type, byte[] body, Consumer<Result> callback) {
-        propose(writes, type, body, StateGrowth.NONE, callback);
-    }
-
-    public void propose(
-            WritePath writes, CommandType type, byte[] body, StateGrowth growth, Consumer<Result> callback) {
-        writes.submit(
-                PendingWrite.of(type, body, call.eventLoop(), callback).withCaller(writer()), growth, this::isClosed);
     }
 
     /** Replaces the action that runs if the call is canceled or fails. It runs at once if the call is closed. */
@@ -317,26 +242,6 @@ public final class UnaryCall implements RawCall.Listener {
         if (action != null) {
             abortHandler = null;
             action.run();
-        }
-    }
-
-    /** Adds an action that frees memory acquired for building the response. */
-    public void onRelease(Runnable action) {
-        Runnable previous = releaseActions;
-        releaseActions = previous == null
-                ? action
-                : () -> {
-                    previous.run();
-                    action.run();
-                };
-    }
-
-    /** Runs the {@link #onRelease} actions once, when the response has been built or is no longer needed. */
-    public void release() {
-        Runnable actions = releaseActions;
-        if (actions != null) {
-            releaseActions = null;
-            actions.run();
         }
     }
 
@@ -362,6 +267,17 @@ public final class UnaryCall implements RawCall.Listener {
         }
     }
 
+    /** Sends the result of a read, which must not be {@link ReadResult.TooLarge}. */
+    public void respond(ReadResult result) {
+        switch (result) {
+            case ReadResult.Encoded(ByteBuf framed) -> respond(framed);
+            case ReadResult.Chunked(var readers, var envelope, var body) ->
+                respond(new ChunkedResponse(this, readers, envelope, body));
+            case ReadResult.Failed(Status status) -> finish(status);
+            case ReadResult.TooLarge _ -> throw new IllegalArgumentException("not a response: " + result);
+        }
+    }
+
     /** Starts sending a response in chunks; the last one closes the call. */
     public void respond(ChunkedResponse response) {
         if (closed || !authorizeResponse()) {
@@ -373,8 +289,9 @@ public final class UnaryCall implements RawCall.Listener {
         }
     }
 
+    /** Fails the call with the status that its method reports for an error. */
     public void fail(ApiError error) {
-        finish(Statuses.status(error));
+        finish(authorization.status(error));
     }
 
     /** Logs an unexpected exception, caused by a bug or by corrupt files, and fails the call. */

@@ -35,7 +35,7 @@ public abstract class UnauthenticatedCall<M extends Message> implements RawCall.
                 call.finish(Statuses.status(ApiError.REQUEST_TOO_LARGE));
                 return;
             }
-            var _ = call.memory().request().tryRetain(0); // shrinking cannot fail
+            CallTasks.releaseMessage(call);
             onRequest(request);
         } catch (InvalidProtocolBufferException e) {
             call.finish(Statuses.malformed(e));

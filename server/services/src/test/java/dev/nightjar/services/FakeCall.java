@@ -55,13 +55,18 @@ public class FakeCall implements RawCall, CallAccount.Owner {
         this.loop = loop;
     }
 
-    /** Returns a unary call on top of this one, without authentication, whose handler does nothing. */
+    /** Returns a unary call on top of this one, whose requests pass no checks and whose handler does nothing. */
     public UnaryCall newUnaryCall() {
-        return newUnaryCall((_, _) -> {});
+        return newUnaryCall((_, _) -> Request.of(() -> {}));
     }
 
     UnaryCall newUnaryCall(UnaryCall.Handler handler) {
-        return new UnaryCall(this, NoAuth.INSTANCE, new CallLog("test", Long.MAX_VALUE, false), handler);
+        return new UnaryCall(
+                this,
+                NoAuth.INSTANCE,
+                new CallLog("test", Long.MAX_VALUE, false),
+                handler,
+                (_, request) -> request.action.run());
     }
 
     /** Returns the message that was sent in chunks, and verifies its prefix. */

@@ -34,7 +34,7 @@ public enum NoAuth implements Authorization {
     }
 
     @Override
-    public boolean retryAfterBarrier(boolean needsQuorum) {
+    public boolean retryAfterBarrier() {
         return false;
     }
 
@@ -52,5 +52,10 @@ public enum NoAuth implements Authorization {
     @Override
     public Status status(ApiError error) {
         return Statuses.status(error);
+    }
+
+    @Override
+    public Verdict authorize(Check check, boolean isWrite, Runnable retry) {
+        return Verdict.PASS;
     }
 }

@@ -19,7 +19,8 @@ import org.junit.jupiter.api.Test;
 final class UnaryCallTest {
     private final FakeCall fake = new FakeCall();
     private final List<Integer> handled = new ArrayList<>();
-    private final UnaryCall call = fake.newUnaryCall((_, request) -> handled.add(request.readableBytes()));
+    private final UnaryCall call =
+            fake.newUnaryCall((_, request) -> Request.of(() -> handled.add(request.readableBytes())));
 
     private static ByteBuf bytes(int count) {
         return Unpooled.wrappedBuffer(new byte[count]);
@@ -40,11 +41,13 @@ final class UnaryCallTest {
 
     @Test
     void malformed_request_fails_as_in_etcd() {
-        assertThat(call.parse(CompactionRequest.parser(), Unpooled.wrappedBuffer(new byte[] {0x08, 1})))
-                .isNotNull();
-        assertThat(fake.finalStatus).isNull();
-        assertThat(call.parse(CompactionRequest.parser(), Unpooled.wrappedBuffer(new byte[] {0x08})))
-                .isNull();
+        UnaryCall parsing = fake.newUnaryCall((_, message) -> {
+            var _ = CompactionRequest.parseFrom(message.nioBuffer());
+            return Request.of(() -> {});
+        });
+
+        parsing.onMessage(Unpooled.wrappedBuffer(new byte[] {0x08}));
+
         assertThat(fake.status().getCode()).isEqualTo(Status.Code.INTERNAL);
         assertThat(fake.status().getDescription()).startsWith("grpc: error unmarshalling request: ");
     }
@@ -92,22 +95,6 @@ final class UnaryCallTest {
         completed.respond(response());
         completed.onCancel(Status.CANCELLED);
         assertThat(events).hasSize(1);
-    }
-
-    @Test
-    void release_actions_run_once_after_the_final_step_even_if_it_fails() {
-        List<String> released = new ArrayList<>();
-        call.onRelease(() -> released.add("one"));
-        call.onRelease(() -> released.add("other"));
-        fake.failOnSend = true;
-        call.runFinalStep(() -> {
-            assertThat(released).isEmpty();
-            call.respond(response());
-        });
-        assertThat(fake.status().getCode()).isEqualTo(Status.Code.INTERNAL);
-        assertThat(released).containsExactly("one", "other");
-        call.release();
-        assertThat(released).hasSize(2);
     }
 
     @Test

@@ -32,6 +32,7 @@ import dev.nightjar.services.ChunkedResponse.MinReadRate;
 import dev.nightjar.services.HeaderWriter;
 import dev.nightjar.services.MethodRegistry;
 import dev.nightjar.services.RequestObserver;
+import dev.nightjar.services.RequestPipeline;
 import dev.nightjar.services.RequestSizeLimit;
 import dev.nightjar.services.StandbyInterceptor;
 import dev.nightjar.services.admin.ClusterServer;
@@ -140,32 +141,31 @@ public final class ClientServices {
         long quotaBytes = node.settings.reportedQuotaBytes();
         Duration maxDelay = config.maxThrottleDelay();
         LeaseServer leases = new LeaseServer(
-                reads, writes, raft, registries, node.replication.leaseRouter, headers, observer, electionTimeout);
-        LockQueue locks = new LockQueue(reads, writes, shards, authView, leases, sizeLimit);
+                reads, raft, registries, node.replication.leaseRouter, headers, observer, electionTimeout);
+        LockQueue locks = new LockQueue(reads, writes, shards, authView, leases);
+        RequestPipeline pipeline = new RequestPipeline(
+                writes,
+                node.replication.quota,
+                node.replication.stateLimit,
+                reads.barrier(),
+                authenticator,
+                sizeLimit,
+                observer);
         Predicate<String> hasLeader = method -> hasLeader(method, raft, registries.standby());
         CallInterceptor interceptor =
                 new CallInterceptor(raft::isOrdinaryLearner, hasLeader, metrics::recordClientRequest);
 
         Duration slowThreshold = config.monitoring().slowRequestThreshold();
-        handlers = new MethodRegistry(interceptor, authenticator, node.state.retentionLimiter, slowThreshold)
+        handlers = new MethodRegistry(interceptor, authenticator, pipeline, node.state.retentionLimiter, slowThreshold)
                 .auditTo(auditLog)
-                .add(new KvServer(reads, writes, raft, authView, headers, observer, sizeLimit, requests.maxTxnOps()))
+                .add(new KvServer(reads, writes, raft, headers, observer, sizeLimit, requests.maxTxnOps()))
                 .add(new WatchServer(shards, headers, observer))
                 .add(new SubscriptionServer(
                         reads, shards, registries, observer, requests.maxRequestBytes(), MinReadRate.DEFAULT))
                 .add(leases)
                 .add(new LockServer(node.state.store, headers, locks))
                 .add(new ElectionServer(reads, shards, headers, locks))
-                .add(new AuthServer(
-                        reads,
-                        writes,
-                        authView,
-                        headers,
-                        observer,
-                        tokens,
-                        passwords,
-                        node.threads.passwords,
-                        sizeLimit))
+                .add(new AuthServer(reads, authView, headers, tokens, passwords, node.threads.passwords))
                 .add(new MaintenanceServer(
                         node.maintenance.defragmenter,
                         node.replication.consensus,
@@ -174,7 +174,6 @@ public final class ClientServices {
                         node.maintenance::isClosing,
                         node.maintenance.observer,
                         reads,
-                        writes,
                         raft,
                         registries,
                         headers,
@@ -183,7 +182,6 @@ public final class ClientServices {
                         node.membership.cluster,
                         registries.members(),
                         raft,
-                        reads.barrier(),
                         headers,
                         config.cluster().reconfig(),
                         InstantSource.system(),
@@ -197,7 +195,7 @@ public final class ClientServices {
         handlers.replaceAll(decorator);
         health = new HealthService(raft::isOrdinaryLearner, () -> raft.storageFault() == null);
         standardHandlers = newStandardHandlers(
-                new MethodRegistry(interceptor, authenticator, node.state.retentionLimiter, slowThreshold));
+                new MethodRegistry(interceptor, authenticator, pipeline, node.state.retentionLimiter, slowThreshold));
         gateway = config.http().gateway()
                 ? new Gateway(
                         handlers,

@@ -13,7 +13,6 @@ import dev.nightjar.config.Version;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.node.ClusterAdmin;
 import dev.nightjar.node.RaftStatus;
-import dev.nightjar.node.proposal.ReadBarrier;
 import dev.nightjar.proto.etcdserverpb.ClusterGrpc;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.proto.etcdserverpb.MemberAddRequest;
@@ -38,6 +37,7 @@ import dev.nightjar.services.AccessPolicy;
 import dev.nightjar.services.Authorization;
 import dev.nightjar.services.HeaderWriter;
 import dev.nightjar.services.MethodRegistry;
+import dev.nightjar.services.Request;
 import dev.nightjar.services.RequestObserver;
 import dev.nightjar.services.UnaryCall;
 import dev.nightjar.state.ApiError;
@@ -66,7 +66,6 @@ public final class ClusterServer implements MethodRegistry.Service {
     private final ClusterAdmin admin;
     private final MemberRegistry memberRegistry;
     private final RaftStatus raft;
-    private final ReadBarrier readBarrier;
     private final HeaderWriter headers;
     private final ServerConfig.Reconfig config;
     private final InstantSource clock;
@@ -77,7 +76,6 @@ public final class ClusterServer implements MethodRegistry.Service {
             ClusterAdmin admin,
             MemberRegistry memberRegistry,
             RaftStatus raft,
-            ReadBarrier readBarrier,
             HeaderWriter headers,
             ServerConfig.Reconfig config,
             InstantSource clock,
@@ -85,7 +83,6 @@ public final class ClusterServer implements MethodRegistry.Service {
         this.admin = admin;
         this.memberRegistry = memberRegistry;
         this.raft = raft;
-        this.readBarrier = readBarrier;
         this.headers = headers;
         this.config = config;
         this.clock = clock;
@@ -94,7 +91,7 @@ public final class ClusterServer implements MethodRegistry.Service {
 
     @Override
     public void register(MethodRegistry registry) {
-        registry.unary(ClusterGrpc.getMemberListMethod(), AccessPolicy.USER, this::memberList);
+        registry.described(ClusterGrpc.getMemberListMethod(), AccessPolicy.USER, this::memberList);
         registry.unary(ClusterGrpc.getMemberAddMethod(), AccessPolicy.ROOT_PROPOSAL, this::memberAdd);
         registry.unary(ClusterGrpc.getMemberRemoveMethod(), AccessPolicy.ROOT_PROPOSAL, this::memberRemove);
         registry.unary(ClusterGrpc.getMemberUpdateMethod(), AccessPolicy.ROOT_PROPOSAL, this::memberUpdate);
@@ -107,16 +104,12 @@ public final class ClusterServer implements MethodRegistry.Service {
         registry.unary(AdminGrpc.getDescribeVersionMethod(), AccessPolicy.USER, (call, _) -> describeVersion(call));
     }
 
-    private void memberList(UnaryCall call, MemberListRequest request) {
+    private Request memberList(UnaryCall call, MemberListRequest request) {
         Runnable respond = () -> call.respond(MemberListResponse.newBuilder()
                 .setHeader(header())
                 .addAllMembers(memberRegistry.all())
                 .build());
-        if (request.getLinearizable()) {
-            call.afterReadBarrier(readBarrier, respond);
-        } else {
-            respond.run();
-        }
+        return Request.of(respond).barrier(request.getLinearizable() ? Request.Barrier.CLUSTER : Request.Barrier.NONE);
     }
 
     private void describeVersion(UnaryCall call) {

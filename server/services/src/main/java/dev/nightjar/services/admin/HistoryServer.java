@@ -4,7 +4,6 @@
  */
 package dev.nightjar.services.admin;
 
-import dev.nightjar.mvcc.RevisionTimes;
 import dev.nightjar.mvcc.range.KeyRange;
 import dev.nightjar.mvcc.scan.LogScan;
 import dev.nightjar.node.ReadPath;
@@ -15,6 +14,7 @@ import dev.nightjar.proto.v1.LogRequest;
 import dev.nightjar.services.AccessPolicy;
 import dev.nightjar.services.Authorization;
 import dev.nightjar.services.MethodRegistry;
+import dev.nightjar.services.Request;
 import dev.nightjar.services.UnaryCall;
 import dev.nightjar.state.ApiError;
 import dev.nightjar.state.auth.Access;
@@ -33,25 +33,22 @@ public final class HistoryServer implements MethodRegistry.Service {
 
     @Override
     public void register(MethodRegistry registry) {
-        registry.unary(HistoryGrpc.getFindRevisionMethod(), AccessPolicy.USER, this::findRevision);
+        registry.described(HistoryGrpc.getFindRevisionMethod(), AccessPolicy.USER, this::findRevision);
         registry.unary(HistoryGrpc.getLogMethod(), AccessPolicy.USER, this::log);
     }
 
-    private void findRevision(UnaryCall call, FindRevisionRequest request) {
-        long millis = request.getTimeMs();
-        call.afterReadBarrier(
-                reads.barrier(),
-                () -> call.offload(reads.executor(), () -> {
-                    RevisionTimes.Lookup found = reads.store().findRevision(millis);
-                    FindRevisionResponse response = FindRevisionResponse.newBuilder()
-                            .setRevision(found.revision())
-                            .setTimeMs(found.millis())
-                            .setOldestRevision(found.oldestRevision())
-                            .setOldestTimeMs(found.oldestMillis())
-                            .setCompacted(found.compacted())
-                            .build();
-                    return () -> call.runFinalStep(() -> call.respond(response));
-                }));
+    private Request findRevision(UnaryCall call, FindRevisionRequest request) {
+        Runnable find = () -> call.offload(
+                reads.executor(),
+                () -> reads.store().findRevision(request.getTimeMs()),
+                found -> call.respond(FindRevisionResponse.newBuilder()
+                        .setRevision(found.revision())
+                        .setTimeMs(found.millis())
+                        .setOldestRevision(found.oldestRevision())
+                        .setOldestTimeMs(found.oldestMillis())
+                        .setCompacted(found.compacted())
+                        .build()));
+        return Request.of(find).barrier(Request.Barrier.CLUSTER);
     }
 
     private void log(UnaryCall call, LogRequest request) {
@@ -69,9 +66,9 @@ public final class HistoryServer implements MethodRegistry.Service {
             return;
         }
         Authorization.Check mayRead = check(range, Access.READ);
-        if (call.authorizeRead(mayRead)) {
-            call.afterReadBarrier(reads.barrier(), () -> scan(call, range, request, mayRead));
-        }
+        call.submit(Request.of(() -> scan(call, range, request, mayRead))
+                .barrier(Request.Barrier.CLUSTER)
+                .permission(mayRead));
     }
 
     private void scan(UnaryCall call, KeyRange range, LogRequest request, Authorization.Check mayRead) {

@@ -15,10 +15,8 @@ import dev.nightjar.mvcc.RevisionCompactedException;
 import dev.nightjar.node.RaftIndex;
 import dev.nightjar.node.RaftStatus;
 import dev.nightjar.node.ReadPath;
-import dev.nightjar.node.WritePath;
 import dev.nightjar.node.maintenance.Defragmenter;
 import dev.nightjar.node.maintenance.MaintenanceObserver;
-import dev.nightjar.node.proposal.PendingWrite;
 import dev.nightjar.proto.etcdserverpb.AlarmMember;
 import dev.nightjar.proto.etcdserverpb.AlarmRequest;
 import dev.nightjar.proto.etcdserverpb.AlarmResponse;
@@ -43,6 +41,7 @@ import dev.nightjar.services.ChunkSender;
 import dev.nightjar.services.ChunkedResponse.MinReadRate;
 import dev.nightjar.services.HeaderWriter;
 import dev.nightjar.services.MethodRegistry;
+import dev.nightjar.services.Request;
 import dev.nightjar.services.Statuses;
 import dev.nightjar.services.UnaryCall;
 import dev.nightjar.state.ApiError;
@@ -56,7 +55,6 @@ import io.grpc.Status;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Comparator;
-import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -97,7 +95,6 @@ public final class MaintenanceServer implements MethodRegistry.Service {
     private final BooleanSupplier closing;
     private final ReadPath reads;
     private final HashCoalescer hashes;
-    private final WritePath writes;
     private final RaftStatus raft;
     private final Registries registries;
     private final MaintenanceObserver observer;
@@ -118,7 +115,6 @@ public final class MaintenanceServer implements MethodRegistry.Service {
             BooleanSupplier closing,
             MaintenanceObserver observer,
             ReadPath reads,
-            WritePath writes,
             RaftStatus raft,
             Registries registries,
             HeaderWriter headers,
@@ -130,7 +126,6 @@ public final class MaintenanceServer implements MethodRegistry.Service {
         this.closing = closing;
         this.reads = reads;
         this.hashes = new HashCoalescer(reads.store()::hash);
-        this.writes = writes;
         this.raft = raft;
         this.registries = registries;
         this.observer = observer;
@@ -147,7 +142,7 @@ public final class MaintenanceServer implements MethodRegistry.Service {
                 status, AccessPolicy.USER, WARNINGS_HEADER, (call, _) -> call.respond(status(true, false)));
         registry.unaryIfHeader(
                 status, AccessPolicy.USER, LOG_INDEX_HEADER, (call, _) -> call.respond(status(false, true)));
-        registry.unary(MaintenanceGrpc.getAlarmMethod(), AccessPolicy.USER_PROPOSAL, this::alarm);
+        registry.described(MaintenanceGrpc.getAlarmMethod(), AccessPolicy.USER_PROPOSAL, this::alarm);
         registry.unary(MaintenanceGrpc.getHashMethod(), root, (call, _) -> {
             var keys = hashes.request(0);
             computeHash(call, canceled -> hash(() -> keys.apply(canceled)));
@@ -200,22 +195,17 @@ public final class MaintenanceServer implements MethodRegistry.Service {
     }
 
     /** Every action goes through the log, including GET. */
-    private void alarm(UnaryCall call, AlarmRequest request) {
-        if (request.getAction() != AlarmRequest.AlarmAction.GET
-                && !call.authorizeWrite(permissions -> permissions.view().checkRoot(permissions.caller()))) {
-            return;
-        }
-        writes.submit(PendingWrite.of(CommandType.ALARM, request.toByteArray(), call.eventLoop(), result -> {
-            switch (result) {
-                case Result.Alarms(long revision, List<AlarmMember> alarms) ->
-                    call.respond(AlarmResponse.newBuilder()
-                            .setHeader(headers.message(revision))
-                            .addAllAlarms(alarms)
-                            .build());
-                case Result.Failed failed -> call.fail(failed.error());
-                default -> throw new IllegalStateException("unexpected result of an alarm request: " + result);
-            }
-        }));
+    private Request alarm(UnaryCall call, AlarmRequest request) {
+        Request write = Request.write(CommandType.ALARM, request.toByteArray(), result -> {
+            Result.Alarms alarms = (Result.Alarms) result;
+            call.respond(AlarmResponse.newBuilder()
+                    .setHeader(headers.message(alarms.revision()))
+                    .addAllAlarms(alarms.alarms())
+                    .build());
+        });
+        return request.getAction() == AlarmRequest.AlarmAction.GET
+                ? write
+                : write.permission(permissions -> permissions.view().checkRoot(permissions.caller()));
     }
 
     /** Hashes all replicated state: keys, members and alarms. */
@@ -262,25 +252,23 @@ public final class MaintenanceServer implements MethodRegistry.Service {
             call.limitRetention(() -> reads.store().retentionAt(revision));
         }
         BooleanSupplier canceled = () -> aborted.get() || closing.getAsBoolean();
-        Supplier<Runnable> work = () -> {
-            try {
-                if (canceled.getAsBoolean()) {
-                    return () -> call.fail(ApiError.STOPPED);
-                }
-                MessageLite response = computation.apply(canceled);
-                return () -> call.runStep(() -> call.respond(response));
-            } catch (CancellationException e) {
+        Supplier<MessageLite> work = () -> {
+            if (canceled.getAsBoolean()) {
+                throw new CancellationException();
+            }
+            return computation.apply(canceled);
+        };
+        Consumer<Throwable> onFailure = cause -> {
+            switch (cause) {
                 // Reaches the client only if the member is stopping; otherwise the call is already closed.
-                return () -> call.fail(ApiError.STOPPED);
-            } catch (RevisionCompactedException e) {
-                return () -> call.fail(ApiError.COMPACTED);
-            } catch (FutureRevisionException e) {
-                return () -> call.fail(ApiError.FUTURE_REVISION);
-            } catch (RuntimeException | Error e) {
-                return () -> call.failInternal(e);
+                case CancellationException _ -> call.fail(ApiError.STOPPED);
+                case RevisionCompactedException _ -> call.fail(ApiError.COMPACTED);
+                case FutureRevisionException _ -> call.fail(ApiError.FUTURE_REVISION);
+                default -> call.failInternal(cause);
             }
         };
-        if (!CallTasks.tryOffload(call.raw(), hashExecutor, work)) {
+        if (!CallTasks.tryOffload(
+                call.raw(), hashExecutor, work, response -> call.runStep(() -> call.respond(response)), onFailure)) {
             call.fail(rejectionError());
         }
     }
@@ -346,16 +334,18 @@ public final class MaintenanceServer implements MethodRegistry.Service {
     private void downgrade(UnaryCall call, DowngradeRequest request) {
         ClusterVersion version = registries.version();
         switch (request.getAction()) {
-            case VALIDATE ->
-                call.afterReadBarrier(
-                        reads.barrier(),
-                        () -> respondDowngrade(
-                                call, version.validateDowngrade(request.getVersion()), version.current()));
+            case VALIDATE -> {
+                Runnable validate = () ->
+                        respondDowngrade(call, version.validateDowngrade(request.getVersion()), version.current());
+                call.submit(Request.of(validate).barrier(Request.Barrier.CLUSTER));
+            }
             case ENABLE, CANCEL -> {
                 String previous = version.current();
-                Consumer<Result> callback = result -> respondDowngrade(call, result.errorOrNull(), previous);
-                writes.submit(
-                        PendingWrite.of(CommandType.DOWNGRADE, request.toByteArray(), call.eventLoop(), callback));
+                call.submit(Request.write(
+                                CommandType.DOWNGRADE,
+                                request.toByteArray(),
+                                _ -> respondDowngrade(call, null, previous))
+                        .onFailure(error -> respondDowngrade(call, error, previous)));
             }
             case UNRECOGNIZED -> call.finish(Status.UNKNOWN.withDescription("etcdserver: unknown method"));
         }

@@ -8,8 +8,13 @@ import com.google.protobuf.MessageLite;
 import dev.nightjar.base.Throttle;
 import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.services.CallSemaphore;
+import dev.nightjar.services.CallTasks;
+import dev.nightjar.services.Request;
+import dev.nightjar.services.ResponseSize;
 import dev.nightjar.services.UnaryCall;
+import dev.nightjar.state.ApiError;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
@@ -43,7 +48,8 @@ final class ThrottledScans {
     /** Calls {@code step} until it returns false, and then sends the response. Called on the call's event loop. */
     void run(UnaryCall call, long maxResponseBytes, BooleanSupplier step, Supplier<MessageLite> response) {
         Job job = new Job(call, step, response);
-        call.raw().reserveResponse(maxResponseBytes, () -> scans.acquire(call.raw(), () -> call.runStep(job::start)));
+        call.submit(Request.of(() -> scans.acquire(call.raw(), () -> call.runStep(job::submitSlice)))
+                .response(ResponseSize.queued(maxResponseBytes)));
     }
 
     /** One call. It passes between its event loop and the reader threads, and is used by one of them at a time. */
@@ -59,34 +65,38 @@ final class ThrottledScans {
             this.result = result;
         }
 
-        void start() {
-            call.onRelease(scans::release);
-            submitSlice();
-        }
-
-        private void submitSlice() {
-            if (call.isClosed()) {
-                call.release();
-            } else {
-                call.offload(readers, this::runSlice);
+        void submitSlice() {
+            if (call.isClosed()
+                    || !CallTasks.tryOffload(call.raw(), readers, this::runSlice, this::afterSlice, this::onFailure)) {
+                scans.release();
+                call.fail(ApiError.STOPPED);
             }
         }
 
-        /** Runs on a reader thread, and returns what the event loop does next. */
-        private Runnable runSlice() {
+        private void onFailure(Throwable cause) {
+            scans.release();
+            call.failInternal(cause);
+        }
+
+        /** Runs on a reader thread, and returns the response after the last slice. */
+        private Optional<MessageLite> runSlice() {
             long startNanos = System.nanoTime();
             while (step.getAsBoolean()) {
                 long nowNanos = System.nanoTime();
                 if (nowNanos - startNanos >= SLICE_NANOS) {
                     throttle.record(nowNanos - startNanos, store.publishedRevision(), nowNanos);
-                    return this::scheduleSlice;
+                    return Optional.empty();
                 }
             }
-            MessageLite response = result.get();
-            return () -> call.runFinalStep(() -> call.respond(response));
+            return Optional.of(result.get());
         }
 
-        private void scheduleSlice() {
+        private void afterSlice(Optional<MessageLite> response) {
+            if (response.isPresent()) {
+                scans.release();
+                call.runStep(() -> call.respond(response.get()));
+                return;
+            }
             long delayNanos = throttle.remainingNanos(System.nanoTime());
             // A scheduled future would swallow the task's exception; execute() logs it.
             var _ = call.eventLoop()

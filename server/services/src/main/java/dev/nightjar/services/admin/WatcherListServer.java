@@ -11,6 +11,8 @@ import dev.nightjar.services.Authorization;
 import dev.nightjar.services.CallSemaphore;
 import dev.nightjar.services.MethodRegistry;
 import dev.nightjar.services.ProtoEncoding;
+import dev.nightjar.services.Request;
+import dev.nightjar.services.ResponseSize;
 import dev.nightjar.services.UnaryCall;
 import dev.nightjar.state.ApiError;
 import dev.nightjar.watch.stats.WatchStats;
@@ -60,10 +62,8 @@ public final class WatcherListServer implements MethodRegistry.Service {
             return;
         }
         call.reauthorizeBeforeResponse(Authorization.Check.NONE);
-        call.raw()
-                .reserveResponse(
-                        WatcherListing.MAX_RESPONSE_BYTES,
-                        () -> listings.acquire(call.raw(), () -> call.runStep(() -> startListing(call, limit))));
+        call.submit(Request.of(() -> listings.acquire(call.raw(), () -> call.runStep(() -> startListing(call, limit))))
+                .response(ResponseSize.queued(WatcherListing.MAX_RESPONSE_BYTES)));
     }
 
     /** The shards collect their watchers in short tasks; merging and encoding run outside the event loops. */

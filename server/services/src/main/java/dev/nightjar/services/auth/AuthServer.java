@@ -6,7 +6,6 @@ package dev.nightjar.services.auth;
 
 import com.google.protobuf.Message;
 import dev.nightjar.node.ReadPath;
-import dev.nightjar.node.WritePath;
 import dev.nightjar.proto.etcdserverpb.AuthEnableResponse;
 import dev.nightjar.proto.etcdserverpb.AuthGrpc;
 import dev.nightjar.proto.etcdserverpb.AuthRoleGetRequest;
@@ -26,8 +25,8 @@ import dev.nightjar.services.FairExecutor;
 import dev.nightjar.services.HeaderWriter;
 import dev.nightjar.services.MethodRegistry;
 import dev.nightjar.services.ProtoEncoding;
-import dev.nightjar.services.RequestObserver;
-import dev.nightjar.services.RequestSizeLimit;
+import dev.nightjar.services.Request;
+import dev.nightjar.services.ResponseSize;
 import dev.nightjar.services.UnaryCall;
 import dev.nightjar.services.token.TokenProvider;
 import dev.nightjar.state.ApiError;
@@ -56,51 +55,40 @@ public final class AuthServer implements MethodRegistry.Service {
     private static final Logger LOG = LoggerFactory.getLogger(AuthServer.class);
 
     private final ReadPath reads;
-    private final WritePath writes;
     private final Supplier<AuthView> authView;
 
     private final HeaderWriter headers;
-
-    private final RequestObserver observer;
 
     private final TokenProvider tokens;
 
     private final PasswordHasher passwords;
     private final FairExecutor workers;
 
-    private final RequestSizeLimit sizeLimit;
-
     public AuthServer(
             ReadPath reads,
-            WritePath writes,
             Supplier<AuthView> authView,
             HeaderWriter headers,
-            RequestObserver observer,
             TokenProvider tokens,
             PasswordHasher passwords,
-            Executor passwordExecutor,
-            RequestSizeLimit sizeLimit) {
+            Executor passwordExecutor) {
         this.reads = reads;
-        this.writes = writes;
         this.authView = authView;
         this.headers = headers;
-        this.observer = observer;
         this.tokens = tokens;
         this.passwords = passwords;
         this.workers = new FairExecutor(passwordExecutor);
-        this.sizeLimit = sizeLimit;
     }
 
     @Override
     public void register(MethodRegistry registry) {
         registry.unary(AuthGrpc.getAuthenticateMethod(), AccessPolicy.LOGIN, this::authenticate);
-        registry.unary(AuthGrpc.getAuthStatusMethod(), AccessPolicy.ANYONE, (call, _) -> authStatus(call));
+        registry.described(AuthGrpc.getAuthStatusMethod(), AccessPolicy.ANYONE, (call, _) -> authStatus(call));
         registry.unary(AuthGrpc.getUserAddMethod(), AccessPolicy.ROOT_PROPOSAL, this::userAdd);
         registry.unary(AuthGrpc.getUserChangePasswordMethod(), AccessPolicy.ROOT_PROPOSAL, this::userChangePassword);
-        registry.unary(AuthGrpc.getUserGetMethod(), AccessPolicy.USER, this::userGet);
-        registry.unary(AuthGrpc.getUserListMethod(), AccessPolicy.ROOT, (call, _) -> userList(call));
-        registry.unary(AuthGrpc.getRoleGetMethod(), AccessPolicy.USER, this::roleGet);
-        registry.unary(AuthGrpc.getRoleListMethod(), AccessPolicy.ROOT, (call, _) -> roleList(call));
+        registry.described(AuthGrpc.getUserGetMethod(), AccessPolicy.USER, this::userGet);
+        registry.described(AuthGrpc.getUserListMethod(), AccessPolicy.ROOT, (call, _) -> userList(call));
+        registry.described(AuthGrpc.getRoleGetMethod(), AccessPolicy.USER, this::roleGet);
+        registry.described(AuthGrpc.getRoleListMethod(), AccessPolicy.ROOT, (call, _) -> roleList(call));
         registerChange(registry, AuthGrpc.getAuthEnableMethod(), AuthChange.ENABLE);
         registerChange(registry, AuthGrpc.getAuthDisableMethod(), AuthChange.DISABLE);
         registerChange(registry, AuthGrpc.getUserDeleteMethod(), AuthChange.USER_DELETE);
@@ -115,7 +103,7 @@ public final class AuthServer implements MethodRegistry.Service {
     /** Registers a method whose request enters the log unchanged, except for unknown fields. */
     private <M extends Message> void registerChange(
             MethodRegistry registry, MethodDescriptor<M, ?> method, AuthChange change) {
-        registry.unary(method, AccessPolicy.ROOT_PROPOSAL, (call, request) -> change(call, change, request));
+        registry.described(method, AccessPolicy.ROOT_PROPOSAL, (call, request) -> change(call, change, request));
     }
 
     private AuthView view() {
@@ -128,7 +116,7 @@ public final class AuthServer implements MethodRegistry.Service {
         passwords.hash(
                 workers.of(call.raw()),
                 request,
-                hashed -> call.eventLoop().execute(() -> change(call, AuthChange.USER_ADD, hashed)),
+                hashed -> call.eventLoop().execute(() -> call.submit(change(call, AuthChange.USER_ADD, hashed))),
                 error -> failOnEventLoop(call, error));
     }
 
@@ -136,7 +124,8 @@ public final class AuthServer implements MethodRegistry.Service {
         passwords.hash(
                 workers.of(call.raw()),
                 request,
-                hashed -> call.eventLoop().execute(() -> change(call, AuthChange.USER_CHANGE_PASSWORD, hashed)),
+                hashed -> call.eventLoop()
+                        .execute(() -> call.submit(change(call, AuthChange.USER_CHANGE_PASSWORD, hashed))),
                 error -> failOnEventLoop(call, error));
     }
 
@@ -144,39 +133,18 @@ public final class AuthServer implements MethodRegistry.Service {
         call.eventLoop().execute(() -> call.fail(error));
     }
 
-    private void change(UnaryCall call, AuthChange change, Message request) {
-        ApiError invalid = sizeLimit.isExceededBy(request.getSerializedSize())
-                ? ApiError.REQUEST_TOO_LARGE
-                : RequestChecks.checkNewName(request);
-        if (invalid != null) {
-            call.fail(invalid);
-            return;
-        }
-        propose(call, change, request.toByteArray(), result -> {
+    private Request change(UnaryCall call, AuthChange change, Message request) {
+        Consumer<Result> respond = result -> {
             // The responses to all changes contain only a header, so they have the same encoding.
             ResponseHeader header = headers.message(((Result.Ok) result).revision());
             call.respond(AuthEnableResponse.newBuilder().setHeader(header).build());
-        });
+        };
+        return write(change, request.toByteArray(), respond).lateError(RequestChecks.checkNewName(request));
     }
 
-    private void propose(UnaryCall call, AuthChange change, byte[] request, Consumer<Result> onSuccess) {
-        if (!call.reauthorize()) { // it may have waited for a password hash
-            return;
-        }
-        if (sizeLimit.isExceededBy(request.length)) {
-            call.fail(ApiError.REQUEST_TOO_LARGE);
-            return;
-        }
-        long startNanos = System.nanoTime();
-        call.propose(writes, CommandType.AUTH, change.encode(request), result -> {
-            ApiError error = result.errorOrNull();
-            observer.onWrite(change.label(), error, System.nanoTime() - startNanos);
-            if (error == null) {
-                call.runStep(() -> onSuccess.accept(result));
-            } else {
-                call.fail(error);
-            }
-        });
+    private static Request write(AuthChange change, byte[] request, Consumer<Result> onSuccess) {
+        return Request.write(CommandType.AUTH, change.encode(request), onSuccess)
+                .bytes(request.length);
     }
 
     // Login
@@ -221,13 +189,13 @@ public final class AuthServer implements MethodRegistry.Service {
             checkPassword(call, request);
             return;
         }
-        propose(call, AuthChange.LOGIN, new AuthChange.Login(tokens.newPrefix(), user).encode(), result -> {
+        call.submit(write(AuthChange.LOGIN, new AuthChange.Login(tokens.newPrefix(), user).encode(), result -> {
             if (isPasswordUnchanged(verified, user)) {
                 issueToken(call, user, (Result.LoggedIn) result);
             } else {
                 checkPassword(call, request);
             }
-        });
+        }));
     }
 
     /** Hashes are salted, so every password change produces a different one. */
@@ -237,19 +205,19 @@ public final class AuthServer implements MethodRegistry.Service {
 
     /** Signing is too slow for an event loop, and must not wait behind the long reads of other clients. */
     private void issueToken(UnaryCall call, String user, Result.LoggedIn loggedIn) {
-        call.offload(reads.coldExecutor(), () -> {
-            AuthenticateResponse response = AuthenticateResponse.newBuilder()
-                    .setHeader(headers.message(loggedIn.revision()))
-                    .setToken(tokens.issue(user, loggedIn.authRevision(), loggedIn.token()))
-                    .build();
-            return () -> call.runFinalStep(() -> call.respond(response));
-        });
+        call.offload(
+                reads.coldExecutor(),
+                () -> tokens.issue(user, loggedIn.authRevision(), loggedIn.token()),
+                token -> call.respond(AuthenticateResponse.newBuilder()
+                        .setHeader(headers.message(loggedIn.revision()))
+                        .setToken(token)
+                        .build()));
     }
 
     // Queries
 
-    private void authStatus(UnaryCall call) {
-        query(
+    private Request authStatus(UnaryCall call) {
+        return query(
                 call,
                 _ -> null,
                 view -> AuthStatusResponse.newBuilder()
@@ -258,41 +226,41 @@ public final class AuthServer implements MethodRegistry.Service {
                         .setAuthRevision(view.revision()));
     }
 
-    private void userList(UnaryCall call) {
-        query(
+    private Request userList(UnaryCall call) {
+        return query(
                 call,
                 _ -> null,
                 view -> AuthUserListResponse.newBuilder().setHeader(header()).addAllUsers(view.users()));
     }
 
-    private void roleList(UnaryCall call) {
-        query(
+    private Request roleList(UnaryCall call) {
+        return query(
                 call,
                 _ -> null,
                 view -> AuthRoleListResponse.newBuilder().setHeader(header()).addAllRoles(view.roles()));
     }
 
-    private void userGet(UnaryCall call, AuthUserGetRequest request) {
+    private Request userGet(UnaryCall call, AuthUserGetRequest request) {
         String user = request.getName();
-        query(
+        return query(
                 call,
                 view -> view.checkUserGet(call.caller(), user),
                 view -> AuthUserGetResponse.newBuilder().setHeader(header()).addAllRoles(view.rolesOf(user)));
     }
 
-    private void roleGet(UnaryCall call, AuthRoleGetRequest request) {
+    private Request roleGet(UnaryCall call, AuthRoleGetRequest request) {
         String role = request.getRole();
-        query(
+        return query(
                 call,
                 view -> view.checkRoleGet(call.caller(), role),
                 view -> AuthRoleGetResponse.newBuilder().setHeader(header()).addAllPerm(view.permissionsOf(role)));
     }
 
-    private void query(
+    private Request query(
             UnaryCall call,
             Function<AuthView, @Nullable ApiError> check,
             Function<AuthView, Message.Builder> response) {
-        call.afterReadBarrier(reads.barrier(), () -> {
+        Runnable respond = () -> {
             AuthView view = view();
             ApiError error = check.apply(view);
             if (error != null) {
@@ -304,9 +272,10 @@ public final class AuthServer implements MethodRegistry.Service {
             if (call.raw().memory().admits(bytes)) {
                 call.respond(message);
             } else {
-                call.afterReserving(memory -> memory.tryReserve(bytes, bytes) > 0, () -> query(call, check, response));
+                call.submit(query(call, check, response).response(ResponseSize.exactly(bytes)));
             }
-        });
+        };
+        return Request.of(respond).barrier(Request.Barrier.CLUSTER);
     }
 
     private ResponseHeader header() {

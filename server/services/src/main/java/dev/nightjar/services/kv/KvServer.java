@@ -4,7 +4,6 @@
  */
 package dev.nightjar.services.kv;
 
-import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.nightjar.fs.DiskReads;
 import dev.nightjar.mvcc.FutureRevisionException;
@@ -19,7 +18,6 @@ import dev.nightjar.node.ReadPath;
 import dev.nightjar.node.WritePath;
 import dev.nightjar.node.admission.StateGrowth;
 import dev.nightjar.node.maintenance.CompactionWaiters.CompactionWaiter;
-import dev.nightjar.node.proposal.PendingWrite;
 import dev.nightjar.proto.etcdserverpb.CompactionRequest;
 import dev.nightjar.proto.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.proto.etcdserverpb.KVGrpc;
@@ -31,14 +29,14 @@ import dev.nightjar.services.Authorization;
 import dev.nightjar.services.ChunkSender;
 import dev.nightjar.services.HeaderWriter;
 import dev.nightjar.services.MethodRegistry;
+import dev.nightjar.services.ReadResult;
+import dev.nightjar.services.Request;
 import dev.nightjar.services.RequestObserver;
+import dev.nightjar.services.RequestPipeline;
 import dev.nightjar.services.RequestSizeLimit;
+import dev.nightjar.services.ResponseSize;
 import dev.nightjar.services.Statuses;
 import dev.nightjar.services.UnaryCall;
-import dev.nightjar.services.WriteChecks;
-import dev.nightjar.services.WriteChecks.Write;
-import dev.nightjar.services.kv.ResponseAdmission.Estimate;
-import dev.nightjar.services.kv.ResponseAdmission.Estimator;
 import dev.nightjar.state.ApiError;
 import dev.nightjar.state.ProtoParser;
 import dev.nightjar.state.ProtoParser.TooManyElementsException;
@@ -47,26 +45,23 @@ import dev.nightjar.state.apply.RangeQueries;
 import dev.nightjar.state.apply.RequestChecks;
 import dev.nightjar.state.apply.Result;
 import dev.nightjar.state.apply.TxnReader;
-import dev.nightjar.state.auth.AuthView;
 import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.memory.CallAccount;
-import dev.nightjar.wire.memory.ResourcePool;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
 import java.io.IOException;
-import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The KV service. Writes pass the {@link WriteChecks} and go to the {@link WritePath}; reads are served from the store.
+ * The KV service. Its handlers describe their requests for the {@link RequestPipeline}, and serve reads from the store.
  *
  * <p>A range with few keys and at most {@link LargeResponseSender#MAX_UNCHUNKED_BYTES} is read and encoded on the event
- * loop, if its records are in the page cache. Everything else passes {@link ResponseAdmission} and is read on a reader thread, see
- * {@link LargeResponseSender}.
+ * loop, if its records are in the page cache. Everything else is read on a reader thread; see {@link LargeResponseSender}.
  */
 public final class KvServer implements MethodRegistry.Service {
 
@@ -81,10 +76,13 @@ public final class KvServer implements MethodRegistry.Service {
     /** Enough to keep a disk busy while ranges miss the page cache. */
     private static final int MAX_CHUNK_READS = 64;
 
+    private static final Authorization.Check USER =
+            permissions -> permissions.view().checkUser(permissions.caller());
+    private static final ReadResult NOT_INLINE = new ReadResult.TooLarge(0);
+
     private final ReadPath reads;
     private final WritePath writes;
     private final RaftStatus raft;
-    private final WriteChecks checks;
     private final RequestObserver observer;
     private final RequestSizeLimit sizeLimit;
     private final KvEncoder encoder;
@@ -97,7 +95,6 @@ public final class KvServer implements MethodRegistry.Service {
             ReadPath reads,
             WritePath writes,
             RaftStatus raft,
-            Supplier<AuthView> authView,
             HeaderWriter headers,
             RequestObserver observer,
             RequestSizeLimit sizeLimit,
@@ -105,7 +102,6 @@ public final class KvServer implements MethodRegistry.Service {
         this.reads = reads;
         this.writes = writes;
         this.raft = raft;
-        this.checks = new WriteChecks(writes, authView, sizeLimit);
         this.observer = observer;
         this.sizeLimit = sizeLimit;
         this.encoder = new KvEncoder(headers);
@@ -117,7 +113,7 @@ public final class KvServer implements MethodRegistry.Service {
 
     @Override
     public void register(MethodRegistry registry) {
-        registry.unary(KVGrpc.getRangeMethod(), AccessPolicy.USER, this::range);
+        registry.described(KVGrpc.getRangeMethod(), AccessPolicy.USER, this::range);
         registry.serverStream(
                 KVGrpc.getRangeStreamMethod(),
                 AccessPolicy.USER,
@@ -129,129 +125,85 @@ public final class KvServer implements MethodRegistry.Service {
                         chunkReaders,
                         Math.min(sizeLimit.bytes(), MAX_STREAM_CHUNK_BYTES)));
         registry.rawUnary(KVGrpc.getPutMethod(), AccessPolicy.USER, this::put);
-        registry.rawUnary(KVGrpc.getDeleteRangeMethod(), AccessPolicy.USER, this::deleteRange);
+        registry.described(KVGrpc.getDeleteRangeMethod(), AccessPolicy.USER, this::deleteRange);
         registry.rawUnary(KVGrpc.getTxnMethod(), AccessPolicy.ANYONE, this::txn);
-        registry.rawUnary(KVGrpc.getCompactMethod(), AccessPolicy.ROOT_PROPOSAL, this::compact);
+        registry.described(KVGrpc.getCompactMethod(), AccessPolicy.ROOT_PROPOSAL, this::compact);
     }
 
-    private void range(UnaryCall call, RangeRequest request) {
-        call.recordRequest(request.toByteArray());
-        ApiError error = RequestChecks.check(request);
-        if (error != null) {
-            call.fail(error);
-        } else if (!request.getSerializable() && raft.isOrdinaryLearner()) {
-            call.fail(ApiError.NOT_FOR_LEARNERS);
-        } else {
-            RangeQuery query = RangeQueries.of(request);
-            read(
-                    call,
-                    request.getSerializable(),
-                    permissions -> permissions.check(request),
-                    () -> readRange(call, query));
-        }
-    }
+    // Writes
 
-    private void put(UnaryCall call, ByteBuf message) {
+    private Request put(UnaryCall call, ByteBuf message) throws IOException {
         byte[] received = ByteBufUtil.getBytes(message);
-        PutRequest put;
-        try {
-            put = ProtoParser.parseAliased(PutRequest.parser(), received); // it has no repeated fields to limit
-        } catch (IOException e) {
-            call.finish(Statuses.malformed(e));
-            return;
-        }
+        PutRequest put = ProtoParser.parseAliased(PutRequest.parser(), received); // it has no repeated fields to limit
         // The sizes differ if unknown fields were discarded.
         byte[] body = put.getSerializedSize() == received.length ? received : put.toByteArray();
         byte[] key = put.getKey().toByteArray();
-        call.recordRequest(body);
-        var write = new Write(
-                received.length,
-                RequestChecks.check(put),
-                permissions -> permissions.checkPut(key, put.getLease(), put.getPrevKv()),
-                RequestChecks.putCost(key.length, put.getValue().size()));
-        checks.admit(call, write, call::fail, () -> {
-            Estimate estimate = put.getPrevKv() ? newEstimator().estimatePrevKv(key) : Estimate.SMALL;
-            StateGrowth growth = StateGrowth.of(UnsafeByteOperations.unsafeWrap(key), put.getLease());
-            return writing(call, CommandType.PUT, body, growth, estimate);
-        });
+        ApiError invalid = RequestChecks.check(put);
+        return write(call, CommandType.PUT, body)
+                .invalid(invalid)
+                .permission(permissions -> permissions.checkPut(key, put.getLease(), put.getPrevKv()))
+                .quota(RequestChecks.putCost(key.length, put.getValue().size()))
+                .response(invalid == null && put.getPrevKv() ? newEstimator().estimatePrevKv(key) : ResponseSize.SMALL)
+                .growth(StateGrowth.of(UnsafeByteOperations.unsafeWrap(key), put.getLease()));
     }
 
-    private void deleteRange(UnaryCall call, ByteBuf message) {
-        DeleteRangeRequest request = call.parse(DeleteRangeRequest.parser(), message);
-        if (request == null) {
-            return;
-        }
-        byte[] body = request.toByteArray();
-        call.recordRequest(body);
-        var write = new Write(
-                message.readableBytes(),
-                RequestChecks.check(request),
-                permissions -> permissions.check(request),
-                WriteChecks.NO_QUOTA);
-        checks.admit(call, write, call::fail, () -> {
-            Estimate estimate = newEstimator().estimate(request);
-            return writing(call, CommandType.DELETE_RANGE, body, StateGrowth.NONE, estimate);
-        });
+    private Request deleteRange(UnaryCall call, DeleteRangeRequest request) {
+        ApiError invalid = RequestChecks.check(request);
+        return write(call, CommandType.DELETE_RANGE, request.toByteArray())
+                .invalid(invalid)
+                .permission(permissions -> permissions.check(request))
+                .response(invalid == null ? newEstimator().estimate(request) : ResponseSize.SMALL);
     }
 
-    private void txn(UnaryCall call, ByteBuf message) {
+    private Request txn(UnaryCall call, ByteBuf message) throws IOException {
         // etcd serves an empty transaction to anonymous callers. Any other one is rejected before it is parsed.
-        if (message.isReadable()
-                && !call.authorizeRead(permissions -> permissions.view().checkUser(permissions.caller()))) {
-            return;
+        if (message.isReadable() && !call.isPermitted(USER)) {
+            byte[] copy = ByteBufUtil.getBytes(message);
+            return Request.of(() -> call.handle(Unpooled.wrappedBuffer(copy))).permission(USER);
         }
         TxnRequest request;
         try {
             request = ProtoParser.parseRequest(TxnRequest.parser(), message.nioBuffer(), txnLimits.maxTotalOps());
         } catch (TooManyElementsException e) {
-            call.fail(ApiError.TOO_MANY_OPS);
-            return;
-        } catch (InvalidProtocolBufferException e) {
-            call.finish(Statuses.malformed(e));
-            return;
+            return Request.of(() -> call.fail(ApiError.TOO_MANY_OPS));
         }
         byte[] body = request.toByteArray();
-        call.recordRequest(body);
-        Authorization.Check check = permissions -> permissions.check(request);
         ApiError invalid = RequestChecks.check(request, txnLimits.maxOps());
-        if (!RequestChecks.isReadOnly(request)) {
-            var write = new Write(message.readableBytes(), invalid, check, RequestChecks.cost(request));
-            checks.admit(call, write, call::fail, () -> prepareTxn(call, request, body));
-        } else if (invalid != null) {
-            call.fail(invalid);
-        } else if (!call.raw().memory().request().tryRetain(body.length + TxnLimits.parsedBytes(request))) {
-            call.finish(ResourcePool.TOO_MANY_BYTES); // a read retains the parsed request while it waits
-        } else {
-            read(call, RequestChecks.isSerializable(request), check, () -> readTxn(call, request));
+        if (RequestChecks.isReadOnly(request)) {
+            call.recordRequest(body);
+            Runnable read = () -> call.submit(Request.of(() -> readTxn(call, request))
+                    .response(newEstimator().estimate(request)));
+            return read(call, RequestChecks.isSerializable(request), permissions -> permissions.check(request), read)
+                    .retains(invalid == null ? body.length + TxnLimits.parsedBytes(request) : 0)
+                    .invalid(invalid);
+        }
+        if (invalid == null && !call.isPermitted(permissions -> permissions.check(request))) {
+            // The estimates below are too costly for a denied caller. The parsed form is too large to keep while it
+            // waits.
+            return Request.of(() -> call.handle(Unpooled.wrappedBuffer(body)))
+                    .bytes(message.readableBytes())
+                    .permission(permissions -> permissions.check(parseTxn(body)));
+        }
+        Request write = write(call, CommandType.TXN, body).invalid(invalid).quota(RequestChecks.cost(request));
+        return invalid != null
+                ? write
+                : write.lateError(txnLimits.isExceededBy(request) ? ApiError.TOO_MANY_OPS : null)
+                        .response(newEstimator().estimate(request))
+                        .growth(StateGrowth.of(request));
+    }
+
+    private static TxnRequest parseTxn(byte[] body) {
+        try {
+            return ProtoParser.parseAliased(TxnRequest.parser(), body);
+        } catch (IOException e) {
+            throw new IllegalStateException("cannot parse a transaction that was just encoded", e);
         }
     }
 
-    private Runnable prepareTxn(UnaryCall call, TxnRequest request, byte[] body) {
-        if (txnLimits.isExceededBy(request)) {
-            return () -> call.fail(ApiError.TOO_MANY_OPS);
-        }
-        return writing(
-                call,
-                CommandType.TXN,
-                body,
-                StateGrowth.of(request),
-                newEstimator().estimate(request));
-    }
-
-    private void compact(UnaryCall call, ByteBuf message) {
-        CompactionRequest request = call.parse(CompactionRequest.parser(), message);
-        if (request == null) {
-            return;
-        }
-        var write = new Write(message.readableBytes(), null, Authorization.Check.NONE, WriteChecks.NO_QUOTA);
-        checks.admit(
-                call,
-                write,
-                call::fail,
-                () -> request.getPhysical()
-                        ? () -> compactPhysically(call, request)
-                        : writing(
-                                call, CommandType.COMPACTION, request.toByteArray(), StateGrowth.NONE, Estimate.SMALL));
+    private Request compact(UnaryCall call, CompactionRequest request) {
+        return request.getPhysical()
+                ? Request.of(() -> compactPhysically(call, request))
+                : write(call, CommandType.COMPACTION, request.toByteArray());
     }
 
     /**
@@ -265,20 +217,17 @@ public final class KvServer implements MethodRegistry.Service {
             return;
         }
         call.onAbort(waiter::cancel);
-        Consumer<Result> callback = result -> {
-            if (result instanceof Result.Compacted) {
-                waiter.await(request.getRevision(), error -> call.runStep(() -> onCompacted(call, error)));
-            } else if (result instanceof Result.Failed(ApiError cause) && cause == ApiError.COMPACTED) {
-                waiter.await(reads.store().compactedRevision(), error -> call.fail(error == null ? cause : error));
-            } else {
-                waiter.cancel();
-                respond(call, result);
-            }
-        };
-        ResponseAdmission.admit(
-                call,
-                Estimate.SMALL,
-                () -> propose(call, CommandType.COMPACTION, request.toByteArray(), StateGrowth.NONE, callback));
+        Consumer<Result> onProposed =
+                _ -> waiter.await(request.getRevision(), error -> call.runStep(() -> onCompacted(call, error)));
+        call.submit(Request.write(CommandType.COMPACTION, request.toByteArray(), onProposed)
+                .onFailure(cause -> {
+                    if (cause == ApiError.COMPACTED) {
+                        waiter.await(
+                                reads.store().compactedRevision(), error -> call.fail(error == null ? cause : error));
+                    } else {
+                        call.fail(cause);
+                    }
+                }));
     }
 
     private void onCompacted(UnaryCall call, @Nullable ApiError error) {
@@ -289,153 +238,121 @@ public final class KvServer implements MethodRegistry.Service {
         }
     }
 
-    private Estimator newEstimator() {
-        return new Estimator(readEstimate::valueBytes, readEstimate::cursorBytes);
+    private Request write(UnaryCall call, CommandType type, byte[] body) {
+        call.recordRequest(body);
+        return Request.write(type, body, result -> respond(call, result));
     }
 
-    // Writes
-
-    /** Returns the step that proposes a write, once there is memory for its response. */
-    private Runnable writing(UnaryCall call, CommandType type, byte[] body, StateGrowth growth, Estimate estimate) {
-        return () -> ResponseAdmission.admit(
-                call, estimate, () -> propose(call, type, body, growth, result -> respond(call, result)));
-    }
-
-    private void propose(UnaryCall call, CommandType type, byte[] body, StateGrowth growth, Consumer<Result> callback) {
-        if (!call.reauthorize()) {
-            call.release();
-            return;
-        }
-        long startNanos = System.nanoTime();
-        PendingWrite pending = new PendingWrite(type, body, call.eventLoop()) {
-            @Override
-            protected void complete(Result result) {
-                observer.onWrite(type.label(), result.errorOrNull(), System.nanoTime() - startNanos);
-                reportPhases();
-                callback.accept(result);
-            }
-        };
-        if (call.isTraced()) {
-            pending.setTracer(call::recordStep);
-        }
-        writes.submit(pending.withCaller(call.writer()), growth, call::isClosed);
+    private ResponseEstimator newEstimator() {
+        return new ResponseEstimator(readEstimate::valueBytes, readEstimate::cursorBytes);
     }
 
     private void respond(UnaryCall call, Result result) {
-        if (result instanceof Result.Deferred deferred) {
-            largeResponses.respond(call, deferred);
-            return;
+        switch (result) {
+            case Result.Put put -> call.respond(encoder.put(call.raw(), put));
+            case Result.Deleted deleted -> call.respond(encoder.deleteRange(call.raw(), deleted));
+            case Result.Txn txn -> call.respond(encoder.txn(call.raw(), txn));
+            case Result.Compacted compacted -> call.respond(encoder.header(call.raw(), compacted.revision()));
+            case Result.Deferred deferred -> largeResponses.respond(call, deferred);
+            case Result.Failed failed -> call.fail(failed.error());
+            default -> throw new IllegalStateException("unexpected result for a KV request: " + result);
         }
-        call.runFinalStep(() -> {
-            switch (result) {
-                case Result.Put put -> call.respond(encoder.put(call.raw(), put));
-                case Result.Deleted deleted -> call.respond(encoder.deleteRange(call.raw(), deleted));
-                case Result.Txn txn -> call.respond(encoder.txn(call.raw(), txn));
-                case Result.Compacted compacted -> call.respond(encoder.header(call.raw(), compacted.revision()));
-                case Result.Failed failed -> call.fail(failed.error());
-                default -> throw new IllegalStateException("unexpected result for a KV request: " + result);
-            }
-        });
     }
 
     // Reads
 
-    /** Runs an authorized read. Reads bypass the log, so permissions are checked again when the response is ready. */
-    private void read(UnaryCall call, boolean serializable, Authorization.Check check, Runnable read) {
-        Runnable authorizedRead = () -> {
-            if (call.authorizeRead(check)) {
-                call.reauthorizeBeforeResponse(permissions -> {
-                    ApiError denied = check.apply(permissions);
-                    return denied == null ? permissions.view().checkRevisionUnchanged(permissions.caller()) : denied;
-                });
-                read.run();
-            }
-        };
-        if (serializable) {
-            authorizedRead.run();
-        } else {
-            call.afterKeyBarrier(reads.barrier(), authorizedRead);
-        }
+    private Request range(UnaryCall call, RangeRequest request) {
+        call.recordRequest(request.toByteArray());
+        ApiError invalid = RequestChecks.check(request);
+        boolean refused = invalid == null && !request.getSerializable() && raft.isOrdinaryLearner();
+        return read(
+                        call,
+                        request.getSerializable(),
+                        permissions -> permissions.check(request),
+                        () -> readRange(call, RangeQueries.of(request)))
+                .invalid(refused ? ApiError.NOT_FOR_LEARNERS : invalid);
+    }
+
+    /** Reads bypass the log, so the permission is checked again when the response is ready. */
+    private static Request read(UnaryCall call, boolean serializable, Authorization.Check check, Runnable read) {
+        call.reauthorizeBeforeResponse(permissions -> {
+            ApiError denied = check.apply(permissions);
+            return denied == null ? permissions.view().checkRevisionUnchanged(permissions.caller()) : denied;
+        });
+        return Request.of(read)
+                .barrier(serializable ? Request.Barrier.NONE : Request.Barrier.KEYS)
+                .permission(check);
     }
 
     private void readTxn(UnaryCall call, TxnRequest request) {
         long startNanos = System.nanoTime();
-        Supplier<Runnable> work = () -> {
-            Result result = TxnReader.read(reads.store(), request, reads.responseBudget());
-            return () -> {
-                long endNanos = System.nanoTime();
-                observer.onReadOnlyTxn(result.errorOrNull() == null, endNanos - startNanos, call.recordedRequest());
-                call.recordStep("read", startNanos, endNanos);
-                call.onRelease(() -> reads.responseBudget().release(result.reservedBytes()));
-                respond(call, result);
-            };
-        };
-        ResponseAdmission.admit(call, newEstimator().estimate(request), () -> call.offload(reads.executor(), work));
+        call.offload(reads.executor(), () -> TxnReader.read(reads.store(), request, reads.responseBudget()), result -> {
+            long endNanos = System.nanoTime();
+            observer.onReadOnlyTxn(result.errorOrNull() == null, endNanos - startNanos, call.recordedRequest());
+            call.recordStep("read", startNanos, endNanos);
+            call.runStep(() -> respond(call, result));
+            reads.responseBudget().release(result.reservedBytes());
+        });
     }
 
     private void readRange(UnaryCall call, RangeQuery query) {
-        Runnable next = DiskReads.<@Nullable Runnable>ifCached(
-                () -> observeRange(call, () -> readInline(call, query)),
-                () -> () -> offloadRange(call, query, reads.coldExecutor()));
-        if (next == null) {
+        ReadResult result;
+        try {
+            result = DiskReads.requireCached(() -> observeRange(call, () -> readInline(call, query)));
+        } catch (DiskReads.WouldBlockException _) {
+            offloadRange(call, query, reads.coldExecutor());
+            return;
+        }
+        if (result instanceof ReadResult.TooLarge) {
             offloadRange(call, query, reads.executor());
         } else {
-            next.run();
+            call.respond(result);
         }
     }
 
     private void offloadRange(UnaryCall call, RangeQuery query, Executor readers) {
         RawCall raw = call.raw();
         raw.memory().release(); // of the attempt on the event loop
-        long responseBytes = raw.isCompressionEnabled()
+        long bytes = raw.isCompressionEnabled()
                 ? 2 * LargeResponseSender.MAX_COMPRESSED_BYTES
                 : LargeResponseSender.MAX_UNCHUNKED_BYTES;
-        Runnable read = () -> call.offload(readers, () -> readLarge(call, query));
-        ResponseAdmission.admitRange(call, new Estimate(responseBytes, readEstimate.cursorBytes(query)), read);
+        Supplier<ReadResult> read = () -> observeRange(call, () -> readLarge(raw, query));
+        call.submit(Request.of(() -> call.respondFrom(readers, read))
+                .response(ResponseSize.chunked(CallAccount.MIN_CHUNK_BYTES, bytes, readEstimate.cursorBytes(query))));
     }
 
-    /** Returns the step that sends the response, or null, without having copied values, if the range is large. */
-    private @Nullable Runnable readInline(UnaryCall call, RangeQuery query) {
+    /** Copies no values if the range is large. */
+    private ReadResult readInline(UnaryCall call, RangeQuery query) {
         if (query.isSingleKey()) {
             return reads.store().range(query, result -> encodeSingleKey(call, query, result));
         }
         if (query.sort().target() == RangeQuery.SortTarget.VALUE) {
-            return null; // each comparison may read two whole values
+            return NOT_INLINE; // each comparison may read two whole values
         }
         try (RangeCursor cursor = reads.store().trySmallCursor(query, MAX_INLINE_KEYS, reads.responseBudget())) {
-            if (cursor == null || !tryReserveInline(call, cursor.bytes())) {
-                return null;
-            }
-            ByteBuf response = encoder.range(call.raw(), headerRevision(query, cursor.revision()), cursor);
-            return () -> call.respond(response);
+            return cursor != null && fitsInline(call, cursor.bytes())
+                    ? new ReadResult.Encoded(
+                            encoder.range(call.raw(), headerRevision(query, cursor.revision()), cursor))
+                    : NOT_INLINE;
         }
     }
 
-    private static boolean tryReserveInline(UnaryCall call, long bytes) {
-        long minBytes =
-                bytes <= CallAccount.SMALL_BYTES ? bytes : 0; // a larger response rather takes chunks than waits
-        return bytes <= CallAccount.EXEMPT_BYTES
-                || (bytes <= LargeResponseSender.MAX_UNCHUNKED_BYTES
-                        && call.raw().memory().tryReserve(minBytes, bytes) == bytes);
+    private ReadResult encodeSingleKey(UnaryCall call, RangeQuery query, RangeResult result) {
+        return fitsInline(call, KvEncoder.maxRangeBytes(result, query.keysOnly()))
+                ? new ReadResult.Encoded(
+                        encoder.range(call.raw(), headerRevision(query, result.revision()), result, query.keysOnly()))
+                : NOT_INLINE;
     }
 
-    private @Nullable Runnable encodeSingleKey(UnaryCall call, RangeQuery query, RangeResult result) {
-        if (!tryReserveInline(call, KvEncoder.maxRangeBytes(result, query.keysOnly()))) {
-            return null;
-        }
-        ByteBuf response =
-                encoder.range(call.raw(), headerRevision(query, result.revision()), result, query.keysOnly());
-        return () -> call.respond(response);
+    private static boolean fitsInline(UnaryCall call, long bytes) {
+        return bytes <= LargeResponseSender.MAX_UNCHUNKED_BYTES && RequestPipeline.tryReserveNow(call, bytes);
     }
 
-    /** Runs on a reader thread and returns the step that sends the response. */
-    private Runnable readLarge(UnaryCall call, RangeQuery query) {
-        Runnable response = observeRange(call, () -> {
-            RangeCursor cursor = reads.store().cursor(query, reads.responseBudget());
-            return largeResponses.prepare(
-                    call, encoder.rangeEnvelope(headerRevision(query, cursor.revision()), cursor), cursor);
-        });
-        return () -> call.runFinalStep(Objects.requireNonNull(response));
+    /** Runs on a reader thread. */
+    private ReadResult readLarge(RawCall call, RangeQuery query) {
+        RangeCursor cursor = reads.store().cursor(query, reads.responseBudget());
+        return largeResponses.prepare(
+                call, encoder.rangeEnvelope(headerRevision(query, cursor.revision()), cursor), cursor);
     }
 
     /** The header carries the current revision even if an older one was read. */
@@ -443,16 +360,16 @@ public final class KvServer implements MethodRegistry.Service {
         return query.revision() > 0 ? reads.store().publishedRevision() : readRevision;
     }
 
-    /** Runs a read, maps its exceptions to error responses, and records its latency unless it returns null. */
-    private @Nullable Runnable observeRange(UnaryCall call, Supplier<@Nullable Runnable> read) {
+    /** Runs a read, maps its exceptions to error responses, and records its latency unless it is too large. */
+    private ReadResult observeRange(UnaryCall call, Supplier<ReadResult> read) {
         long startNanos = System.nanoTime();
         Status failure;
         try {
-            Runnable response = read.get();
-            if (response != null) {
+            ReadResult result = read.get();
+            if (!(result instanceof ReadResult.TooLarge)) {
                 recordRange(call, true, startNanos);
             }
-            return response;
+            return result;
         } catch (RevisionCompactedException e) {
             failure = Statuses.status(ApiError.COMPACTED);
         } catch (FutureRevisionException e) {
@@ -461,7 +378,7 @@ public final class KvServer implements MethodRegistry.Service {
             failure = LargeResponseSender.NO_MEMORY;
         }
         recordRange(call, false, startNanos);
-        return () -> call.finish(failure);
+        return new ReadResult.Failed(failure);
     }
 
     private void recordRange(UnaryCall call, boolean success, long startNanos) {

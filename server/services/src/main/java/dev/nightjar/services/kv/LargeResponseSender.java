@@ -11,8 +11,8 @@ import dev.nightjar.services.CallTasks;
 import dev.nightjar.services.ChunkSender;
 import dev.nightjar.services.ChunkedResponse;
 import dev.nightjar.services.ChunkedResponse.Envelope;
+import dev.nightjar.services.ReadResult;
 import dev.nightjar.services.UnaryCall;
-import dev.nightjar.state.ApiError;
 import dev.nightjar.state.apply.Result;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
@@ -60,31 +60,23 @@ final class LargeResponseSender {
                 "grpc: trying to send message larger than max (" + bytes + " vs. " + MAX_MESSAGE_BYTES + ")");
     }
 
-    /** Runs on a reader thread and returns the step that sends the response. Takes ownership of {@code body}. */
-    Runnable prepare(UnaryCall call, Envelope envelope, ChunkedRead body) {
-        boolean transferred = false;
-        try {
-            RawCall raw = call.raw();
-            long bytes = envelope.messageBytes();
+    /** Runs on a reader thread. Takes ownership of {@code body}. */
+    ReadResult prepare(RawCall call, Envelope envelope, ChunkedRead body) {
+        long bytes = envelope.messageBytes();
+        boolean whole = bytes <= MAX_UNCHUNKED_BYTES && call.memory().isReserved(bytes);
+        boolean compressed = !whole
+                && call.isCompressionEnabled()
+                && bytes <= MAX_COMPRESSED_BYTES
+                && call.memory().isReserved(2 * bytes);
+        if (!whole && !compressed && bytes <= MAX_MESSAGE_BYTES) {
+            return new ReadResult.Chunked(chunkReaders, envelope, body);
+        }
+        try (body) {
             if (bytes > MAX_MESSAGE_BYTES) {
-                return () -> call.finish(tooLarge(bytes));
+                return new ReadResult.Failed(tooLarge(bytes));
             }
-            if (bytes <= MAX_UNCHUNKED_BYTES && raw.memory().isReserved(bytes)) {
-                ByteBuf response = KvEncoder.encodeUnchunked(raw, envelope, body);
-                return () -> call.respond(response);
-            }
-            if (raw.isCompressionEnabled()
-                    && bytes <= MAX_COMPRESSED_BYTES
-                    && raw.memory().isReserved(2 * bytes)) {
-                ByteBuf response = raw.compress(KvEncoder.encodeUnchunked(raw, envelope, body));
-                return () -> call.respond(response);
-            }
-            transferred = true;
-            return () -> call.respond(new ChunkedResponse(call, chunkReaders, envelope, body));
-        } finally {
-            if (!transferred) {
-                body.close();
-            }
+            ByteBuf response = KvEncoder.encodeUnchunked(call, envelope, body);
+            return new ReadResult.Encoded(compressed ? call.compress(response) : response);
         }
     }
 
@@ -99,28 +91,32 @@ final class LargeResponseSender {
     private void respond(UnaryCall call, Result.Deferred result, int retries) {
         if (call.isClosed()) {
             result.discard();
-            call.release();
-        } else if (!CallTasks.tryOffload(call.raw(), readers, () -> measure(call, result, retries))) {
+        } else if (!call.offload(readers, () -> measure(call, result), read -> send(call, result, read, retries))) {
             result.discard();
-            call.runFinalStep(() -> call.fail(ApiError.STOPPED));
         }
     }
 
-    /** Runs on a reader thread and returns the next step for the event loop. */
-    private Runnable measure(UnaryCall call, Result.Deferred result, int retries) {
+    /** Runs on a reader thread. */
+    private ReadResult measure(UnaryCall call, Result.Deferred result) {
         try {
             ChunkedRead body = result.response().measure(budget);
-            Runnable send = prepare(call, encoder.envelope(result.revision(), body), body);
-            return () -> call.runFinalStep(send);
+            return prepare(call.raw(), encoder.envelope(result.revision(), body), body);
         } catch (ReadTooLargeException e) {
-            if (retries > 0) {
-                return () -> CallTasks.retryLater(call.raw(), () -> respond(call, result, retries - 1));
-            }
-            result.discard();
-            return () -> call.runFinalStep(() -> call.finish(NO_MEMORY));
+            return new ReadResult.TooLarge(0);
         } catch (RuntimeException | Error e) {
             result.discard();
-            return () -> call.runFinalStep(() -> call.failInternal(e));
+            throw e;
+        }
+    }
+
+    private void send(UnaryCall call, Result.Deferred result, ReadResult read, int retries) {
+        if (!(read instanceof ReadResult.TooLarge)) {
+            call.respond(read);
+        } else if (retries > 0) {
+            CallTasks.retryLater(call.raw(), () -> respond(call, result, retries - 1));
+        } else {
+            result.discard();
+            call.finish(NO_MEMORY);
         }
     }
 }

@@ -28,6 +28,8 @@ import dev.nightjar.services.CallTasks;
 import dev.nightjar.services.HeaderWriter;
 import dev.nightjar.services.MethodRegistry;
 import dev.nightjar.services.ProtoEncoding;
+import dev.nightjar.services.ReadResult;
+import dev.nightjar.services.Request;
 import dev.nightjar.services.ServerStreamCall;
 import dev.nightjar.services.Statuses;
 import dev.nightjar.services.UnaryCall;
@@ -41,6 +43,7 @@ import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -65,15 +68,15 @@ public final class ElectionServer implements MethodRegistry.Service {
 
     @Override
     public void register(MethodRegistry registry) {
-        registry.unary(ElectionGrpc.getCampaignMethod(), AccessPolicy.LOCK_WITH_LEASE, this::campaign);
+        registry.described(ElectionGrpc.getCampaignMethod(), AccessPolicy.LOCK_WITH_LEASE, this::campaign);
         registry.unary(ElectionGrpc.getProclaimMethod(), AccessPolicy.LOCK_WITH_LEASE, this::proclaim);
-        registry.unary(ElectionGrpc.getLeaderMethod(), AccessPolicy.LOCK, this::leader);
+        registry.described(ElectionGrpc.getLeaderMethod(), AccessPolicy.LOCK, this::leader);
         registry.serverStream(ElectionGrpc.getObserveMethod(), AccessPolicy.LOCK, ObserveCall::new);
         registry.unary(ElectionGrpc.getResignMethod(), AccessPolicy.LOCK, this::resign);
     }
 
-    private void campaign(UnaryCall call, CampaignRequest request) {
-        queue.acquire(call, request.getName(), request.getLease(), request.getValue(), (entry, revision) -> {
+    private Request campaign(UnaryCall call, CampaignRequest request) {
+        return queue.acquire(call, request.getName(), request.getLease(), request.getValue(), (entry, revision) -> {
             LeaderKey.Builder leader = LeaderKey.newBuilder()
                     .setName(request.getName())
                     .setKey(entry.key())
@@ -119,30 +122,20 @@ public final class ElectionServer implements MethodRegistry.Service {
         });
     }
 
-    private void leader(UnaryCall call, LeaderRequest request) {
+    private Request leader(UnaryCall call, LeaderRequest request) {
         Authorization.Check check = LockQueue.readPermission(request.getName());
-        call.afterKeyBarrier(reads.barrier(), () -> {
-            if (call.reauthorize(check)) {
-                call.reauthorizeBeforeResponse(check);
-                call.offload(reads.executor(), () -> readLeader(call, request.getName()));
-            }
-        });
+        call.reauthorizeBeforeResponse(check);
+        return Request.of(() -> call.respondFrom(reads.executor(), () -> readLeader(call.raw(), request.getName())))
+                .barrier(Request.Barrier.KEYS)
+                .permission(check);
     }
 
-    /** Runs on a reader thread and returns the step that sends the response. */
-    private Runnable readLeader(UnaryCall call, ByteString name) {
+    /** Runs on a reader thread. */
+    private ReadResult readLeader(RawCall call, ByteString name) {
         KeyValue leader = queue.head(name);
-        if (leader == null) {
-            return () -> call.runFinalStep(() -> LockQueue.fail(call, "election: no leader"));
-        }
-        LeaderResponse response = leaderResponse(leader, reads.store().publishedRevision());
-        int bytes = ProtoEncoding.PREFIX_BYTES + response.getSerializedSize();
-        if (!call.raw().memory().isReserved(bytes)) {
-            return () -> call.afterReserving(
-                    memory -> memory.tryReserve(bytes, bytes) > 0,
-                    () -> call.offload(reads.executor(), () -> readLeader(call, name)));
-        }
-        return () -> call.runFinalStep(() -> call.respond(response));
+        return leader == null
+                ? new ReadResult.Failed(Status.UNKNOWN.withDescription("election: no leader"))
+                : ReadResult.of(call, leaderResponse(leader, reads.store().publishedRevision()));
     }
 
     private LeaderResponse leaderResponse(KeyValue leader, long revision) {
@@ -151,6 +144,8 @@ public final class ElectionServer implements MethodRegistry.Service {
                 .setKv(leader)
                 .build();
     }
+
+    private record Head(long revision, @Nullable KeyValue leader) {}
 
     /**
      * Streams each leader of an election and its proclamations. It finds the leader and watches that key until it is
@@ -184,29 +179,30 @@ public final class ElectionServer implements MethodRegistry.Service {
         }
 
         private void findLeader() {
-            if (!isClosed() && !CallTasks.tryOffload(call, reads.executor(), this::readLeader)) {
+            // The revision is read first, so that the watch misses nothing.
+            Supplier<Head> read = () -> new Head(reads.store().publishedRevision(), queue.head(name));
+            if (!isClosed()
+                    && !CallTasks.tryOffload(
+                            call,
+                            reads.executor(),
+                            read,
+                            head -> onLeader(head.leader, head.revision),
+                            this::onFailure)) {
                 fail(ApiError.STOPPED);
             }
         }
 
-        /** Runs on a reader thread and returns the next step for the event loop. */
-        private Runnable readLeader() {
-            try {
-                long revision = reads.store().publishedRevision();
-                KeyValue leader = queue.head(name);
-                int bytes = leader == null ? 0 : leader.getSerializedSize();
-                if (!call.memory().isReserved(bytes)) {
-                    return () -> afterReserving(bytes, this::findLeader);
-                }
-                return () -> onLeader(leader, revision);
-            } catch (RuntimeException | Error e) {
-                LOG.atError().setCause(e).log("failed to read the leader of an election");
-                return () -> finish(Statuses.status(e, Statuses.INTERNAL_ERROR));
-            }
+        private void onFailure(Throwable cause) {
+            LOG.atError().setCause(cause).log("failed to read the leader of an election");
+            finish(Statuses.status(cause, Statuses.INTERNAL_ERROR));
         }
 
         /** Each new leader is authorized as a new read, as in etcd. */
         private void onLeader(@Nullable KeyValue leader, long revision) {
+            if (leader != null && !call.memory().isReserved(leader.getSerializedSize())) {
+                afterReserving(leader.getSerializedSize(), this::findLeader);
+                return;
+            }
             call.memory().release();
             if (isClosed() || !authorize(LockQueue.readPermission(name))) {
                 return;

@@ -143,7 +143,7 @@ final class KeepAliveStream implements RawCall.Listener {
     /** Returns true if the check fails. The stream is then closed, or the message is redelivered after a barrier. */
     private boolean rejectIfDenied(Authorization.Check check) {
         ApiError denied = authorization.check(check);
-        if (denied != null && !authorization.retryAfterBarrier(false)) {
+        if (denied != null && !authorization.retryAfterBarrier()) {
             finish(Statuses.status(denied));
         }
         return denied != null;

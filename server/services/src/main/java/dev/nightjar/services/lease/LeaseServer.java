@@ -8,7 +8,6 @@ import com.google.protobuf.MessageLite;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.nightjar.node.RaftStatus;
 import dev.nightjar.node.ReadPath;
-import dev.nightjar.node.WritePath;
 import dev.nightjar.node.admission.StateGrowth;
 import dev.nightjar.node.proposal.LeaseBatcher;
 import dev.nightjar.node.proposal.LeaseRouter;
@@ -26,8 +25,11 @@ import dev.nightjar.services.AccessPolicy;
 import dev.nightjar.services.Authorization;
 import dev.nightjar.services.HeaderWriter;
 import dev.nightjar.services.MethodRegistry;
-import dev.nightjar.services.ProtoEncoding;
+import dev.nightjar.services.ReadResult;
+import dev.nightjar.services.Request;
 import dev.nightjar.services.RequestObserver;
+import dev.nightjar.services.ResponseSize;
+import dev.nightjar.services.Statuses;
 import dev.nightjar.services.UnaryCall;
 import dev.nightjar.state.ApiError;
 import dev.nightjar.state.apply.CommandType;
@@ -40,9 +42,8 @@ import dev.nightjar.state.auth.RequestPermissions;
 import dev.nightjar.state.lease.Lease;
 import dev.nightjar.state.lease.Lessor;
 import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.memory.CallAccount;
 import dev.nightjar.wire.memory.RequestReservation;
-import io.netty.buffer.ByteBuf;
-import io.netty.buffer.Unpooled;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -69,7 +70,6 @@ public final class LeaseServer implements MethodRegistry.Service {
     private static final long TTL_NOT_FOUND = -1;
 
     private final ReadPath reads;
-    private final WritePath writes;
     private final RaftStatus raft;
     private final Registries registries;
     private final LeaseRouter router;
@@ -81,7 +81,6 @@ public final class LeaseServer implements MethodRegistry.Service {
     /** @param electionTimeout determines the minimum TTL, so that a lease outlasts an election */
     public LeaseServer(
             ReadPath reads,
-            WritePath writes,
             RaftStatus raft,
             Registries registries,
             LeaseRouter router,
@@ -89,7 +88,6 @@ public final class LeaseServer implements MethodRegistry.Service {
             RequestObserver observer,
             Duration electionTimeout) {
         this.reads = reads;
-        this.writes = writes;
         this.raft = raft;
         this.registries = registries;
         this.router = router;
@@ -101,42 +99,34 @@ public final class LeaseServer implements MethodRegistry.Service {
 
     @Override
     public void register(MethodRegistry registry) {
-        registry.unary(LeaseGrpc.getLeaseGrantMethod(), AccessPolicy.USER_PROPOSAL, this::leaseGrant);
-        registry.unary(LeaseGrpc.getLeaseRevokeMethod(), AccessPolicy.USER, this::leaseRevoke);
+        registry.described(LeaseGrpc.getLeaseGrantMethod(), AccessPolicy.USER_PROPOSAL, this::leaseGrant);
+        registry.described(LeaseGrpc.getLeaseRevokeMethod(), AccessPolicy.USER, this::leaseRevoke);
         registry.bidirectional(LeaseGrpc.getLeaseKeepAliveMethod(), this::leaseKeepAlive);
         registry.unary(LeaseGrpc.getLeaseTimeToLiveMethod(), AccessPolicy.USER, this::leaseTimeToLive);
-        registry.unary(LeaseGrpc.getLeaseLeasesMethod(), AccessPolicy.USER, (call, _) -> leaseLeases(call));
+        registry.described(LeaseGrpc.getLeaseLeasesMethod(), AccessPolicy.USER, (call, _) -> leaseLeases(call));
     }
 
-    private void leaseGrant(UnaryCall call, LeaseGrantRequest request) {
-        call.afterQuotaCheck(writes, QUOTA_COST_BYTES, call::fail, () -> grantAndRespond(call, request));
-    }
-
-    private void grantAndRespond(UnaryCall call, LeaseGrantRequest request) {
-        if (request.getTTL() > MAX_TTL_SECONDS) {
-            call.fail(ApiError.LEASE_TTL_TOO_LARGE);
-            return;
-        }
+    private Request leaseGrant(UnaryCall call, LeaseGrantRequest request) {
         long id = request.getID() == 0 ? newLeaseId() : request.getID();
-        grant(call, id, request.getTTL(), call::fail, granted -> {
+        Consumer<Result.Leased> respond = granted -> {
             var response = LeaseGrantResponse.newBuilder().setID(id).setTTL(granted.ttlSeconds());
             call.respond(response.setHeader(headers.message(granted.revision())).build());
-        });
+        };
+        return grant(id, request.getTTL(), respond)
+                .lateError(request.getTTL() > MAX_TTL_SECONDS ? ApiError.LEASE_TTL_TOO_LARGE : null);
     }
 
-    /** Proposes a lease, with its TTL raised to the minimum if necessary. */
-    void grant(
-            UnaryCall call,
-            long id,
-            long requestedTtlSeconds,
-            Consumer<ApiError> onError,
-            Consumer<Result.Leased> onGranted) {
+    /** Describes the grant of a lease, with its TTL raised to the minimum if necessary. */
+    Request grant(long id, long requestedTtlSeconds, Consumer<Result.Leased> onGranted) {
         long ttlSeconds = Math.max(requestedTtlSeconds, minTtlSeconds);
         byte[] body = new LeaseCommand(id, ttlSeconds, Lessor.NO_TIME).encode();
-        propose(call, CommandType.LEASE_GRANT, body, onError, granted -> {
+        Consumer<Result> onSuccess = result -> {
             observer.onLeaseGranted(ttlSeconds);
-            onGranted.accept(granted);
-        });
+            onGranted.accept((Result.Leased) result);
+        };
+        return Request.write(CommandType.LEASE_GRANT, body, onSuccess)
+                .quota(QUOTA_COST_BYTES)
+                .growth(StateGrowth.LEASE);
     }
 
     /** Returns a random ID that is not in use. */
@@ -148,32 +138,13 @@ public final class LeaseServer implements MethodRegistry.Service {
         return id;
     }
 
-    private void leaseRevoke(UnaryCall call, LeaseRevokeRequest request) {
-        if (call.authorizeWrite(permissions -> permissions.checkLease(Access.WRITE, request.getID()))) {
-            propose(call, CommandType.LEASE_REVOKE, request.toByteArray(), call::fail, revoked -> {
-                ResponseHeader header = headers.message(revoked.revision());
-                call.respond(LeaseRevokeResponse.newBuilder().setHeader(header).build());
-            });
-        }
-    }
-
-    private void propose(
-            UnaryCall call,
-            CommandType type,
-            byte[] body,
-            Consumer<ApiError> onError,
-            Consumer<Result.Leased> onSuccess) {
-        long startNanos = System.nanoTime();
-        StateGrowth growth = type == CommandType.LEASE_GRANT ? StateGrowth.LEASE : StateGrowth.NONE;
-        call.propose(writes, type, body, growth, result -> {
-            ApiError error = result.errorOrNull();
-            observer.onWrite(type.label(), error, System.nanoTime() - startNanos);
-            if (error != null) {
-                onError.accept(error);
-            } else {
-                call.runStep(() -> onSuccess.accept((Result.Leased) result));
-            }
-        });
+    private Request leaseRevoke(UnaryCall call, LeaseRevokeRequest request) {
+        Consumer<Result> respond = result -> {
+            ResponseHeader header = headers.message(((Result.Leased) result).revision());
+            call.respond(LeaseRevokeResponse.newBuilder().setHeader(header).build());
+        };
+        return Request.write(CommandType.LEASE_REVOKE, request.toByteArray(), respond)
+                .permission(permissions -> permissions.checkLease(Access.WRITE, request.getID()));
     }
 
     private RawCall.Listener leaseKeepAlive(RawCall call, Authorization authorization) {
@@ -230,15 +201,13 @@ public final class LeaseServer implements MethodRegistry.Service {
         });
     }
 
-    private void leaseLeases(UnaryCall call) {
+    private Request leaseLeases(UnaryCall call) {
         long bytes = (long) MAX_STATUS_BYTES * lessor.all().size();
-        call.raw().reserveResponse(bytes, () -> {
-            if (call.reauthorize()) {
-                Caller caller = call.caller();
-                var _ = call.raw().memory().tryReserve(0, bytes);
-                respondOnReader(call, () -> checkReadAllLeases(caller), this::listLeases);
-            }
-        });
+        Runnable list = () -> {
+            Caller caller = call.caller();
+            respondOnReader(call, () -> checkReadAllLeases(caller), this::listLeases);
+        };
+        return Request.of(list).response(ResponseSize.chunked(CallAccount.SMALL_BYTES, bytes, 0));
     }
 
     /** A lease ID reveals the attached keys, so listing requires read permission on all of them. */
@@ -266,26 +235,14 @@ public final class LeaseServer implements MethodRegistry.Service {
         return response.build();
     }
 
-    /**
-     * Authorizes, builds and encodes a potentially large response on a reader thread. If it exceeds the call's reservation,
-     * it is built again once there is memory for it and some growth.
-     */
+    /** Authorizes, builds and encodes a potentially large response on a reader thread. */
     private void respondOnReader(UnaryCall call, Supplier<@Nullable ApiError> check, Supplier<MessageLite> response) {
         call.reauthorizeBeforeResponse(Authorization.Check.NONE);
-        call.offload(reads.executor(), () -> {
+        call.respondFrom(reads.executor(), () -> {
             ApiError denied = check.get();
-            if (denied != null) {
-                return () -> call.runFinalStep(() -> call.fail(denied));
-            }
-            MessageLite message = response.get();
-            if (!call.raw().memory().isReserved(message.getSerializedSize())) {
-                long bytes = message.getSerializedSize() / 4 * 5L;
-                return () -> call.afterReserving(
-                        memory -> memory.tryReserve(bytes, bytes) > 0, () -> respondOnReader(call, check, response));
-            }
-            ByteBuf framed = Unpooled.buffer(ProtoEncoding.PREFIX_BYTES + message.getSerializedSize());
-            var _ = ProtoEncoding.frame(framed, message);
-            return () -> call.runFinalStep(() -> call.respond(framed));
+            return denied == null
+                    ? ReadResult.of(call.raw(), response.get())
+                    : new ReadResult.Failed(Statuses.status(denied));
         });
     }
 }

@@ -6,14 +6,12 @@ package dev.nightjar.services.lease;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
-import com.google.protobuf.MessageLite;
 import dev.nightjar.mvcc.Change;
 import dev.nightjar.mvcc.KvView;
 import dev.nightjar.mvcc.RangeQuery;
 import dev.nightjar.mvcc.RangeQuery.RevisionFilter;
 import dev.nightjar.mvcc.RangeQuery.SortOrder;
 import dev.nightjar.mvcc.RangeQuery.SortTarget;
-import dev.nightjar.mvcc.RangeResult;
 import dev.nightjar.node.ReadPath;
 import dev.nightjar.node.WatchShards;
 import dev.nightjar.node.WritePath;
@@ -26,10 +24,8 @@ import dev.nightjar.proto.etcdserverpb.RequestOp;
 import dev.nightjar.proto.etcdserverpb.TxnRequest;
 import dev.nightjar.proto.mvccpb.KeyValue;
 import dev.nightjar.services.Authorization;
-import dev.nightjar.services.RequestSizeLimit;
+import dev.nightjar.services.Request;
 import dev.nightjar.services.UnaryCall;
-import dev.nightjar.services.WriteChecks;
-import dev.nightjar.services.WriteChecks.Write;
 import dev.nightjar.state.ProtoParser;
 import dev.nightjar.state.apply.CommandType;
 import dev.nightjar.state.apply.RequestChecks;
@@ -37,7 +33,6 @@ import dev.nightjar.state.apply.Result;
 import dev.nightjar.state.auth.Access;
 import dev.nightjar.state.auth.AuthView;
 import dev.nightjar.state.auth.Caller;
-import dev.nightjar.wire.memory.ResourcePool;
 import io.grpc.Status;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -105,21 +100,14 @@ public final class LockQueue {
     private final WatchShards shards;
     private final Supplier<AuthView> authView;
     private final LeaseServer leases;
-    private final WriteChecks checks;
 
     public LockQueue(
-            ReadPath reads,
-            WritePath writes,
-            WatchShards shards,
-            Supplier<AuthView> authView,
-            LeaseServer leases,
-            RequestSizeLimit sizeLimit) {
+            ReadPath reads, WritePath writes, WatchShards shards, Supplier<AuthView> authView, LeaseServer leases) {
         this.reads = reads;
         this.writes = writes;
         this.shards = shards;
         this.authView = authView;
         this.leases = leases;
-        this.checks = new WriteChecks(writes, authView, sizeLimit);
     }
 
     /** Returns the range of a queue's keys; "0" is the successor of "/". */
@@ -150,23 +138,22 @@ public final class LockQueue {
     }
 
     /**
-     * Adds an entry to the queue and waits until it is the head. If the call is aborted first, the entry is removed.
+     * Describes a request that adds an entry to the queue and waits until it is the head. If the call is aborted first, the entry is removed.
      *
      * @param lease 0 to grant a new lease
      * @param onAcquired receives the entry and the store's revision when it was enqueued
      */
-    void acquire(UnaryCall call, ByteString name, long lease, ByteString value, ObjLongConsumer<Entry> onAcquired) {
-        if (!call.raw().memory().request().tryRetain((long) NAME_COPIES * name.size() + 2L * value.size())) {
-            call.finish(ResourcePool.TOO_MANY_BYTES);
-        } else if (call.authorizeWrite(readPermission(name))) {
-            ObjLongConsumer<Entry> onEnqueued =
-                    (entry, revision) -> awaitHead(call, name, entry, () -> onAcquired.accept(entry, revision));
-            withLease(
-                    call,
-                    lease,
-                    id -> newEntry(name, id).put(value),
-                    id -> enqueue(call, newEntry(name, id), value, onEnqueued));
-        }
+    Request acquire(UnaryCall call, ByteString name, long lease, ByteString value, ObjLongConsumer<Entry> onAcquired) {
+        ObjLongConsumer<Entry> onEnqueued =
+                (entry, revision) -> awaitHead(call, name, entry, () -> onAcquired.accept(entry, revision));
+        Runnable enqueue = () -> withLease(
+                call,
+                lease,
+                id -> newEntry(name, id).put(value),
+                id -> enqueue(call, newEntry(name, id), value, onEnqueued));
+        return Request.of(enqueue)
+                .retains((long) NAME_COPIES * name.size() + 2L * value.size())
+                .permission(readPermission(name));
     }
 
     /**
@@ -180,11 +167,8 @@ public final class LockQueue {
             return;
         }
         long id = leases.newLeaseId();
-        admit(
-                call,
-                write.apply(id),
-                () -> leases.grant(
-                        call, id, DEFAULT_TTL_SECONDS, error -> fail(call, error.text()), _ -> next.accept(id)));
+        Request grant = leases.grant(id, DEFAULT_TTL_SECONDS, _ -> next.accept(id));
+        call.submit(checked(Request.of(() -> call.submit(grant)), write.apply(id)));
     }
 
     /** Creates the entry, or reuses the lease's existing one and updates its value. Retries if that is deleted. */
@@ -194,23 +178,21 @@ public final class LockQueue {
                 onEnqueued.accept(new Entry(absent.key, absent.lease, created.revision()), created.revision());
                 return;
             }
-            call.offload(reads.executor(), () -> {
-                KvView existing = first(RangeQuery.of(absent.key.toByteArray()));
-                return () -> call.runStep(() -> {
-                    Runnable retry = () -> enqueue(call, absent, value, onEnqueued);
-                    if (existing == null) {
-                        retry.run();
-                        return;
-                    }
-                    Entry entry = new Entry(absent.key, absent.lease, existing.createRevision());
-                    Runnable next = () -> onEnqueued.accept(entry, created.revision());
-                    if (existing.value().equals(value.asReadOnlyByteBuffer())) {
-                        next.run();
-                        return;
-                    }
-                    call.onAbort(() -> dequeue(call, entry));
-                    write(call, entry.put(value), updated -> (updated.response().getSucceeded() ? next : retry).run());
-                });
+            RangeQuery query = RangeQuery.of(absent.key.toByteArray());
+            call.<@Nullable KvView>offload(reads.executor(), () -> first(query), existing -> {
+                Runnable retry = () -> enqueue(call, absent, value, onEnqueued);
+                if (existing == null) {
+                    retry.run();
+                    return;
+                }
+                Entry entry = new Entry(absent.key, absent.lease, existing.createRevision());
+                Runnable next = () -> onEnqueued.accept(entry, created.revision());
+                if (existing.value().equals(value.asReadOnlyByteBuffer())) {
+                    next.run();
+                    return;
+                }
+                call.onAbort(() -> dequeue(call, entry));
+                write(call, entry.put(value), updated -> (updated.response().getSucceeded() ? next : retry).run());
             });
         });
     }
@@ -232,71 +214,45 @@ public final class LockQueue {
                 .withFilter(new RevisionFilter(0, 0, 0, entry.createRevision - 1))
                 .withSort(SortTarget.CREATE, SortOrder.DESCEND)
                 .withLimit(1);
-        call.offload(reads.executor(), () -> {
-            RangeResult found = reads.store().range(predecessorQuery);
-            byte[] predecessor =
-                    found.kvs().isEmpty() ? null : found.kvs().getFirst().key();
-            return () -> {
-                if (call.isClosed() || !call.reauthorize(readPermission(name))) {
-                    return;
-                }
-                if (predecessor == null) {
-                    call.runStep(onHead);
-                    return;
-                }
-                Runnable retry = () -> awaitHead(call, name, entry, onHead);
-                KeyWatch watch = new KeyWatch(
-                        shards, call.raw(), call.caller().user(), () -> true, Change::isDelete, retry, call::finish);
-                watch.start(RangeQuery.of(predecessor), found.revision() + 1);
-                call.onAbort(() -> {
-                    watch.close();
-                    dequeue(call, entry);
-                });
-            };
+        call.offload(reads.executor(), () -> reads.store().range(predecessorQuery), found -> {
+            if (call.isClosed() || !call.reauthorize(readPermission(name))) {
+                return;
+            }
+            if (found.kvs().isEmpty()) {
+                onHead.run();
+                return;
+            }
+            Runnable retry = () -> awaitHead(call, name, entry, onHead);
+            KeyWatch watch = new KeyWatch(
+                    shards, call.raw(), call.caller().user(), () -> true, Change::isDelete, retry, call::finish);
+            watch.start(RangeQuery.of(found.kvs().getFirst().key()), found.revision() + 1);
+            call.onAbort(() -> {
+                watch.close();
+                dequeue(call, entry);
+            });
         });
     }
 
     /** Proposes a transaction if it is valid and permitted. */
-    void write(UnaryCall call, TxnRequest request, Consumer<Result.Txn> onSuccess) {
-        admit(
-                call,
-                request,
-                () -> propose(call, CommandType.TXN, request, result -> onSuccess.accept((Result.Txn) result)));
+    void write(UnaryCall call, TxnRequest txn, Consumer<Result.Txn> onSuccess) {
+        Request write =
+                Request.write(CommandType.TXN, txn.toByteArray(), result -> onSuccess.accept((Result.Txn) result));
+        call.submit(checked(write, txn).growth(StateGrowth.of(txn)));
     }
 
-    /** Deletes a key; succeeds even if it does not exist. */
-    void delete(UnaryCall call, ByteString key, Consumer<Result> onSuccess) {
+    private static Request checked(Request request, TxnRequest txn) {
+        return request.bytes(txn.getSerializedSize())
+                .invalid(RequestChecks.check(txn, MAX_TXN_OPS))
+                .permission(permissions -> permissions.check(txn))
+                .quota(RequestChecks.cost(txn));
+    }
+
+    /** Describes the deletion of a key, which succeeds even if the key does not exist. */
+    static Request delete(ByteString key, Consumer<Result> onSuccess) {
         DeleteRangeRequest request = DeleteRangeRequest.newBuilder().setKey(key).build();
-        var write = new Write(
-                request.getSerializedSize(),
-                RequestChecks.check(request),
-                permissions -> permissions.check(request),
-                WriteChecks.NO_QUOTA);
-        admit(call, write, () -> propose(call, CommandType.DELETE_RANGE, request, onSuccess));
-    }
-
-    private void admit(UnaryCall call, TxnRequest request, Runnable step) {
-        var write = new Write(
-                request.getSerializedSize(),
-                RequestChecks.check(request, MAX_TXN_OPS),
-                permissions -> permissions.check(request),
-                RequestChecks.cost(request));
-        admit(call, write, step);
-    }
-
-    private void admit(UnaryCall call, Write write, Runnable step) {
-        checks.admit(call, write, error -> fail(call, error.text()), () -> step);
-    }
-
-    private void propose(UnaryCall call, CommandType type, MessageLite request, Consumer<Result> onSuccess) {
-        StateGrowth growth = request instanceof TxnRequest txn ? StateGrowth.of(txn) : StateGrowth.NONE;
-        call.propose(writes, type, request.toByteArray(), growth, result -> {
-            if (result instanceof Result.Failed failed) {
-                fail(call, failed.error().text());
-            } else {
-                call.runStep(() -> onSuccess.accept(result));
-            }
-        });
+        return Request.write(CommandType.DELETE_RANGE, request.toByteArray(), onSuccess)
+                .invalid(RequestChecks.check(request))
+                .permission(permissions -> permissions.check(request));
     }
 
     /** Returns the first result of a query, or null. May wait for the disk. */

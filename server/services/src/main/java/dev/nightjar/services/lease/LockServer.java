@@ -16,6 +16,7 @@ import dev.nightjar.proto.v3lockpb.UnlockResponse;
 import dev.nightjar.services.AccessPolicy;
 import dev.nightjar.services.HeaderWriter;
 import dev.nightjar.services.MethodRegistry;
+import dev.nightjar.services.Request;
 import dev.nightjar.services.UnaryCall;
 
 /** The Lock service, for clients without a locking library. See {@link LockQueue}. */
@@ -33,12 +34,12 @@ public final class LockServer implements MethodRegistry.Service {
 
     @Override
     public void register(MethodRegistry registry) {
-        registry.unary(LockGrpc.getLockMethod(), AccessPolicy.LOCK_WITH_LEASE, this::lock);
-        registry.unary(LockGrpc.getUnlockMethod(), AccessPolicy.LOCK, this::unlock);
+        registry.described(LockGrpc.getLockMethod(), AccessPolicy.LOCK_WITH_LEASE, this::lock);
+        registry.described(LockGrpc.getUnlockMethod(), AccessPolicy.LOCK, this::unlock);
     }
 
-    private void lock(UnaryCall call, LockRequest request) {
-        queue.acquire(call, request.getName(), request.getLease(), ByteString.EMPTY, (entry, _) -> {
+    private Request lock(UnaryCall call, LockRequest request) {
+        return queue.acquire(call, request.getName(), request.getLease(), ByteString.EMPTY, (entry, _) -> {
             if (store.range(RangeQuery.of(entry.key().toByteArray()).withCountOnly())
                             .count()
                     == 0) {
@@ -52,9 +53,8 @@ public final class LockServer implements MethodRegistry.Service {
         });
     }
 
-    private void unlock(UnaryCall call, UnlockRequest request) {
-        queue.delete(
-                call,
+    private Request unlock(UnaryCall call, UnlockRequest request) {
+        return LockQueue.delete(
                 request.getKey(),
                 _ -> call.respond(
                         UnlockResponse.newBuilder().setHeader(header()).build()));

@@ -153,7 +153,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
         if (denied == null) {
             create(new WatchCreate(
                     key, rangeEnd, request.getStartRevision(), request.getWatchId(), toOptions(request)));
-        } else if (!authorization.retryAfterBarrier(false)) {
+        } else if (!authorization.retryAfterBarrier()) {
             authorization.onDenied(denied);
             stream.reject(Statuses.text(denied));
         }

@@ -68,7 +68,6 @@ final class LargeResponseSenderTest {
     private final UnaryCall call = fake.newUnaryCall();
     private final ResponseBudget budget = new ResponseBudget(1 << 20);
     private volatile boolean readersStopped;
-    private volatile boolean released;
     private final LargeResponseSender sender = new LargeResponseSender(
             this::read, new ChunkSender.Readers(this::read, 1), budget, new KvEncoder(new HeaderWriter(1, 2, () -> 3)));
     private MvccStore store;
@@ -150,7 +149,6 @@ final class LargeResponseSenderTest {
 
     private void respond(Result.Deferred result) throws Exception {
         loop.submit(() -> {
-                    call.onRelease(() -> released = true);
                     var _ = fake.memory().tryReserve(0, LargeResponseSender.MAX_UNCHUNKED_BYTES);
                     sender.respond(call, result);
                 })
@@ -163,7 +161,6 @@ final class LargeResponseSenderTest {
 
     private void awaitEnd() throws Exception {
         Polling.await().until(() -> onLoop(() -> fake.finalStatus != null));
-        assertThat(released).isTrue();
     }
 
     private boolean blocksCompaction() {
@@ -225,7 +222,6 @@ final class LargeResponseSenderTest {
         assertThat(blocksCompaction()).isTrue();
         loop.submit(() -> call.onCancel(Status.CANCELLED)).get();
         respond(result);
-        assertThat(released).isTrue();
         assertThat(blocksCompaction()).isFalse();
     }
 }

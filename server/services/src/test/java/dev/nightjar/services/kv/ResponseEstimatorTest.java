@@ -12,14 +12,15 @@ import dev.nightjar.proto.etcdserverpb.PutRequest;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.RequestOp;
 import dev.nightjar.proto.etcdserverpb.TxnRequest;
-import dev.nightjar.services.kv.ResponseAdmission.Estimator;
+import dev.nightjar.services.ResponseSize;
+import dev.nightjar.wire.memory.CallAccount;
 import java.util.Collections;
 import org.junit.jupiter.api.Test;
 
 final class ResponseEstimatorTest {
     private static final ByteString KEY = ByteString.copyFromUtf8("k");
     private static final ByteString END = ByteString.copyFromUtf8("l");
-    private static final long LARGE = Estimator.LARGE_BYTES;
+    private static final long LARGE = ResponseEstimator.LARGE_BYTES;
     private static final long SORT = 3 * LARGE;
     private static final long VALUE = 50_000;
 
@@ -44,8 +45,8 @@ final class ResponseEstimatorTest {
                 .build();
     }
 
-    private static Estimator estimator() {
-        return new Estimator(query -> VALUE, query -> SORT);
+    private static ResponseEstimator estimator() {
+        return new ResponseEstimator(query -> VALUE, query -> SORT);
     }
 
     private static long bytes(RequestOp op, int count) {
@@ -56,21 +57,21 @@ final class ResponseEstimatorTest {
                 .addAllFailure(Collections.nCopies(count, op))
                 .build();
         assertThat(estimator().estimate(failure)).isEqualTo(estimator().estimate(success));
-        ResponseAdmission.Estimate expected = estimator().estimate(success);
-        return expected.responseBytes();
+        ResponseSize expected = estimator().estimate(success);
+        return expected.maxBytes();
     }
 
     @Test
     void few_keys_count_with_their_size() {
         assertThat(bytes(range(ByteString.EMPTY, 0), 1)).isEqualTo(VALUE);
         assertThat(bytes(range(ByteString.EMPTY, 0), 2)).isEqualTo(2 * VALUE);
-        assertThat(bytes(range(END, Estimator.MAX_LOOKUP_KEYS), 3)).isEqualTo(3 * VALUE);
+        assertThat(bytes(range(END, ResponseEstimator.MAX_LOOKUP_KEYS), 3)).isEqualTo(3 * VALUE);
     }
 
     @Test
     void ranges_without_a_small_limit_are_large() {
         assertThat(bytes(range(END, 0), 1)).isEqualTo(LARGE);
-        assertThat(bytes(range(END, Estimator.MAX_LOOKUP_KEYS + 1), 1)).isEqualTo(LARGE);
+        assertThat(bytes(range(END, ResponseEstimator.MAX_LOOKUP_KEYS + 1), 1)).isEqualTo(LARGE);
         assertThat(bytes(range(END, Long.MAX_VALUE), 2)).isEqualTo(LARGE);
     }
 
@@ -90,10 +91,10 @@ final class ResponseEstimatorTest {
         RequestOp delete =
                 RequestOp.newBuilder().setRequestDeleteRange(delete(END, true)).build();
         assertThat(bytes(delete, 1)).isEqualTo(LARGE);
-        assertThat(estimator().estimate(delete(END, false)).responseBytes()).isZero();
-        assertThat(estimator().estimate(delete(ByteString.EMPTY, true)).responseBytes())
+        assertThat(estimator().estimate(delete(END, false)).maxBytes()).isZero();
+        assertThat(estimator().estimate(delete(ByteString.EMPTY, true)).maxBytes())
                 .isEqualTo(VALUE);
-        assertThat(estimator().estimate(delete(END, true)).responseBytes()).isEqualTo(LARGE);
+        assertThat(estimator().estimate(delete(END, true)).maxBytes()).isEqualTo(LARGE);
     }
 
     @Test
@@ -114,13 +115,13 @@ final class ResponseEstimatorTest {
                 .build();
         TxnRequest twice =
                 TxnRequest.newBuilder().addSuccess(sorted).addSuccess(sorted).build();
-        assertThat(estimator().estimate(twice)).isEqualTo(new ResponseAdmission.Estimate(LARGE, SORT));
+        assertThat(estimator().estimate(twice)).isEqualTo(ResponseSize.chunked(CallAccount.SMALL_BYTES, LARGE, SORT));
     }
 
     @Test
     void request_beyond_the_lookup_limit_is_large() {
-        assertThat(ofEmptyValues(Estimator.MAX_LOOKUPS)).isZero();
-        assertThat(ofEmptyValues(Estimator.MAX_LOOKUPS + 1)).isEqualTo(LARGE);
+        assertThat(ofEmptyValues(ResponseEstimator.MAX_LOOKUPS)).isZero();
+        assertThat(ofEmptyValues(ResponseEstimator.MAX_LOOKUPS + 1)).isEqualTo(LARGE);
     }
 
     private static long ofEmptyValues(int reads) {
@@ -130,6 +131,6 @@ final class ResponseEstimatorTest {
         TxnRequest outer = TxnRequest.newBuilder()
                 .addSuccess(RequestOp.newBuilder().setRequestTxn(inner))
                 .build();
-        return new Estimator(query -> 0, query -> 0).estimate(outer).responseBytes();
+        return new ResponseEstimator(query -> 0, query -> 0).estimate(outer).maxBytes();
     }
 }

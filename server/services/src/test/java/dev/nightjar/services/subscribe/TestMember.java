@@ -40,6 +40,7 @@ import dev.nightjar.services.HeaderWriter;
 import dev.nightjar.services.MethodRegistry;
 import dev.nightjar.services.NoopRequestObserver;
 import dev.nightjar.services.RequestObserver;
+import dev.nightjar.services.RequestPipeline;
 import dev.nightjar.services.RequestSizeLimit;
 import dev.nightjar.services.auth.AuthServer;
 import dev.nightjar.services.auth.PasswordHasher;
@@ -75,7 +76,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** A single member with the KV, Auth, Watch and Subscription services on an in-process channel. */
-final class TestMember implements AutoCloseable {
+public final class TestMember implements AutoCloseable {
     private static final long CLUSTER_ID = 3;
     static final int MAX_REQUEST_BYTES = 2 << 20;
 
@@ -87,13 +88,17 @@ final class TestMember implements AutoCloseable {
 
     private static final MemberId SELF = new MemberId(5);
 
-    final Node node;
+    public final Node node;
     private final ResourcePool pool = new ResourcePool(1L << 30, 1L << 30, 256 << 20, System::nanoTime);
     private final EventLoops loops = EventLoops.create(1);
     private final InProcessChannel channel;
 
     /** The metadata of every call that names none of its own. */
     private Map<String, String> credentials = Map.of();
+
+    public TestMember(Path directory) throws Exception {
+        this(directory, MinReadRate.DEFAULT);
+    }
 
     TestMember(Path directory, MinReadRate minReadRate) throws Exception {
         this(directory, minReadRate, 1 << 30);
@@ -123,23 +128,23 @@ final class TestMember implements AutoCloseable {
         RequestObserver observer = new NoopRequestObserver();
         RequestSizeLimit sizeLimit = new RequestSizeLimit(SELF.value(), MAX_REQUEST_BYTES);
         var passwords = new PasswordHasher(4, SecureRandom::new);
+        var authenticator = new Authenticator(registries, node.raft, reads.barrier(), tokens, false, null);
+        var pipeline = new RequestPipeline(
+                node.replication.writes,
+                node.replication.quota,
+                node.replication.stateLimit,
+                reads.barrier(),
+                authenticator,
+                sizeLimit,
+                observer);
         Map<String, RawHandler> handlers = new MethodRegistry(
                         new CallInterceptor(() -> false, _ -> true, (_, _) -> {}),
-                        new Authenticator(registries, node.raft, reads.barrier(), tokens, false, null),
+                        authenticator,
+                        pipeline,
                         node.state.retentionLimiter,
                         Duration.ofHours(1))
-                .add(new KvServer(
-                        reads, node.replication.writes, node.raft, authView, headers, observer, sizeLimit, 10_000))
-                .add(new AuthServer(
-                        reads,
-                        node.replication.writes,
-                        authView,
-                        headers,
-                        observer,
-                        tokens,
-                        passwords,
-                        node.threads.passwords,
-                        sizeLimit))
+                .add(new KvServer(reads, node.replication.writes, node.raft, headers, observer, sizeLimit, 10_000))
+                .add(new AuthServer(reads, authView, headers, tokens, passwords, node.threads.passwords))
                 .add(new WatchServer(shards, headers, observer))
                 .add(new SubscriptionServer(reads, shards, registries, observer, MAX_REQUEST_BYTES, minReadRate))
                 .handlers();
@@ -170,7 +175,7 @@ final class TestMember implements AutoCloseable {
                 false,
                 TestNodes.DEFAULT_COMPACTION,
                 new NodeSettings.ReadReplicas(false, 0),
-                ResourceBudget.of(0),
+                ResourceBudget.of(ResourceBudget.maxHeapBytes()),
                 pool,
                 InstantSource.system(),
                 "test");
@@ -187,7 +192,7 @@ final class TestMember implements AutoCloseable {
         return new FakeCall(loops.all().getFirst()).exhaust(pool, CallAccount.SMALL_BYTES + 1);
     }
 
-    static ByteString bytes(String text) {
+    public static ByteString bytes(String text) {
         return ByteString.copyFromUtf8(text);
     }
 
@@ -215,13 +220,13 @@ final class TestMember implements AutoCloseable {
                 channel.call(SubscriptionGrpc.getSubscribeMethod().getFullMethodName(), metadata, request));
     }
 
-    InProcessResponses start(MethodDescriptor<?, ?> method, MessageLite.Builder request) {
+    public InProcessResponses start(MethodDescriptor<?, ?> method, MessageLite.Builder request) {
         return channel.call(
                 method.getFullMethodName(), credentials, request.build().toByteArray());
     }
 
     /** Makes a unary call, which must succeed. */
-    <R> R call(MethodDescriptor<?, R> method, MessageLite.Builder request) throws Exception {
+    public <R> R call(MethodDescriptor<?, R> method, MessageLite.Builder request) throws Exception {
         InProcessResponses responses = start(method, request);
         byte[] response = responses.take(TestSubscription.TIMEOUT_NANOS);
         assertThat(response).as("%s", responses.status()).isNotNull();
@@ -243,7 +248,7 @@ final class TestMember implements AutoCloseable {
     }
 
     /** Puts keys in one transaction and returns its revision. */
-    long put(String value, List<String> keys) throws Exception {
+    public long put(String value, List<String> keys) throws Exception {
         TxnRequest.Builder txn = TxnRequest.newBuilder();
         keys.forEach(key -> txn.addSuccessBuilder()
                 .getRequestPutBuilder()
@@ -270,7 +275,7 @@ final class TestMember implements AutoCloseable {
         return revision;
     }
 
-    long deletePrefix(String prefix) throws Exception {
+    public long deletePrefix(String prefix) throws Exception {
         return call(
                         KVGrpc.getDeleteRangeMethod(),
                         DeleteRangeRequest.newBuilder().setKey(bytes(prefix)).setRangeEnd(prefixEnd(prefix)))
@@ -279,7 +284,7 @@ final class TestMember implements AutoCloseable {
     }
 
     /** @param physical whether to wait until the history is removed, which a pin prevents */
-    void compact(long revision, boolean physical) throws Exception {
+    public void compact(long revision, boolean physical) throws Exception {
         call(
                 KVGrpc.getCompactMethod(),
                 CompactionRequest.newBuilder().setRevision(revision).setPhysical(physical));

@@ -118,6 +118,7 @@ public final class ResourcePool {
     private final AdmissionPolicy policy;
     private final AtomicLongArray limits = new AtomicLongArray(Resource.values().length);
     private final AtomicLongArray used = new AtomicLongArray(COUNTERS);
+    private final AtomicLong readBytes = new AtomicLong();
     private final long[] serverUsed = new long[COUNTERS];
     private final AtomicLongArray clientUsed = new AtomicLongArray(COUNTERS << CLIENT_BITS);
     private final AtomicLongArray rejections = new AtomicLongArray(USES);
@@ -178,11 +179,12 @@ public final class ResourcePool {
     }
 
     public long used(Resource resource, Use use) {
-        return used.get(counter(resource, use));
+        return used.get(counter(resource, use))
+                + (resource == Resource.HEAP && use == Use.CACHES ? unreservedReadBytes() : 0);
     }
 
     public long used(Resource resource) {
-        long sum = 0;
+        long sum = resource == Resource.HEAP ? unreservedReadBytes() : 0;
         for (int i = resource.ordinal() * USES, end = i + USES; i < end; i++) {
             sum += used.get(i);
         }
@@ -224,6 +226,23 @@ public final class ResourcePool {
         int counter = counter(resource, use);
         used.addAndGet(counter, amount - serverUsed[counter]);
         serverUsed[counter] = amount;
+    }
+
+    /**
+     * Returns the counter of the heap that reads of the store hold on any thread. What exceeds the reservations for
+     * {@link Use#CURSORS} counts as {@link Use#CACHES}.
+     */
+    public AtomicLong readBytes() {
+        return readBytes;
+    }
+
+    /** Returns the limit of {@link #readBytes}: what calls have reserved for it, and half of the rest of the heap. */
+    public long readLimit() {
+        return used(Resource.HEAP, Use.CURSORS) + Math.max(0, free(Resource.HEAP) + unreservedReadBytes()) / 2;
+    }
+
+    private long unreservedReadBytes() {
+        return Math.max(0, readBytes.get() - used.get(counter(Resource.HEAP, Use.CURSORS)));
     }
 
     /** Returns the limit on the sum of the long-lived uses. */
