@@ -62,7 +62,7 @@ final class PingAcknowledger {
         return false;
     }
 
-    /** Records a write of data, or of headers if {@code bytes} is 0. */
+    /** Records a write of data. */
     void onWrite(int bytes) {
         sampleBytes += bytes;
     }

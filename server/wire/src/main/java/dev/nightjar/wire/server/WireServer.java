@@ -27,6 +27,7 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.RecvByteBufAllocator;
+import io.netty.channel.ServerChannelRecvByteBufAllocator;
 import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.group.ChannelGroup;
 import io.netty.channel.group.DefaultChannelGroup;
@@ -69,6 +70,12 @@ public final class WireServer {
 
     /** Large enough for a burst of reconnects. */
     private static final int ACCEPT_BACKLOG = 4096;
+
+    /**
+     * Connections to accept in one iteration of the event loop. With epoll, Netty would accept only one, so that the last of
+     * many new clients would wait for as many iterations of a loop that the first ones keep busy.
+     */
+    private static final int MAX_ACCEPTS_PER_POLL = 64;
 
     /** The high mark fits one write round of an HTTP/2 connection, so that it needs only one system call. */
     private static final WriteBufferWaterMark WRITE_WATER_MARK =
@@ -174,6 +181,11 @@ public final class WireServer {
         }
         ChannelFuture bound = loops.newServerBootstrap(address, reusePort)
                 .option(ChannelOption.SO_BACKLOG, ACCEPT_BACKLOG)
+                .option(
+                        ChannelOption.RECVBUF_ALLOCATOR,
+                        new ServerChannelRecvByteBufAllocator()
+                                .respectMaybeMoreData(false)
+                                .maxMessagesPerRead(MAX_ACCEPTS_PER_POLL))
                 .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, WRITE_WATER_MARK)
                 .childOption(ChannelOption.RECVBUF_ALLOCATOR, READ_ALLOCATOR)
                 .handler(new Acceptor(address))

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.WireObserver;
 import dev.nightjar.wire.server.WireServer.ListenException;
 import dev.nightjar.wire.testing.Bytes;
 import dev.nightjar.wire.testing.EchoHandlers;
@@ -18,8 +19,10 @@ import dev.nightjar.wire.testing.ResponseCollector;
 import io.grpc.CallOptions;
 import io.grpc.Status;
 import io.grpc.stub.ClientCalls;
+import io.netty.channel.EventLoop;
 import io.netty.channel.unix.DomainSocketAddress;
 import java.net.ConnectException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.SocketException;
 import java.net.StandardProtocolFamily;
@@ -31,8 +34,12 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -90,6 +97,44 @@ class LifecycleTest {
                     .isInstanceOf(ListenException.class)
                     .hasMessage("listen tcp no-such-host.invalid:1: lookup no-such-host.invalid: no such host");
         }
+    }
+
+    @Test
+    void waiting_connections_are_accepted_in_one_iteration() throws Exception {
+        var accepted = new AtomicInteger();
+        var observer = new WireObserver() {
+            @Override
+            public void connectionCountChanged(int delta) {
+                accepted.addAndGet(delta);
+            }
+        };
+        List<SocketChannel> clients = new ArrayList<>();
+        try (var loops = EventLoops.create(1)) {
+            var server = WireServer.builder(loops)
+                    .listen(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
+                    .observer(observer)
+                    .start();
+            EventLoop loop = loops.all().getFirst();
+            var count = new CompletableFuture<Integer>();
+            loop.submit(() -> {
+                        while (clients.size() < 40) {
+                            clients.add(SocketChannel.open(server.addresses().getFirst()));
+                        }
+                        afterPolls(loop, 3, () -> count.complete(accepted.get()));
+                        return true;
+                    })
+                    .get();
+
+            assertThat(count.get()).isEqualTo(40);
+        } finally {
+            for (SocketChannel client : clients) {
+                client.close();
+            }
+        }
+    }
+
+    private static void afterPolls(EventLoop loop, int polls, Runnable task) {
+        var _ = loop.schedule(polls == 1 ? task : () -> afterPolls(loop, polls - 1, task), 0, TimeUnit.NANOSECONDS);
     }
 
     @Test
