@@ -65,6 +65,14 @@ public interface FileSystem {
         }
     }
 
+    /**
+     * Like {@link #delete}, but frees the space of a large file {@linkplain FileHandle#shrinkGradually in steps} if the
+     * file has no other hard link, and is neither open nor mapped. Blocks for one fsync per step.
+     */
+    default void deleteGradually(Path path) throws IOException {
+        delete(path);
+    }
+
     /** Renames a file atomically, replacing the target. */
     void rename(Path source, Path target) throws IOException;
 

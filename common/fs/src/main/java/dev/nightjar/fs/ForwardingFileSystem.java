@@ -15,7 +15,7 @@ import java.util.List;
 
 /**
  * Base class for decorators. Forwards every call, and calls {@link #beforeChange} before each one that modifies or
- * syncs a file.
+ * syncs a file. {@link #deleteGradually} becomes a plain {@link #delete}, so that a subclass sees every deletion there.
  */
 public abstract class ForwardingFileSystem implements FileSystem {
     protected final FileSystem delegate;

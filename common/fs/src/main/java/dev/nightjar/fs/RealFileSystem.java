@@ -22,18 +22,26 @@ import java.nio.channels.FileChannel;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The operating system's file system. */
 final class RealFileSystem implements FileSystem {
+    private static final Logger LOG = LoggerFactory.getLogger(RealFileSystem.class);
+
     static final boolean WINDOWS = System.getProperty("os.name", "").startsWith("Windows");
 
     /** Further readers would only wait for the disk or for memory bandwidth. */
@@ -46,6 +54,19 @@ final class RealFileSystem implements FileSystem {
 
     private static final long SHARING_RETRY_NANOS = 10_000_000;
 
+    /** Stalls other fsyncs for about a millisecond. */
+    static final int DELETE_STEP_BYTES = 4 << 20;
+
+    /**
+     * An open file or a mapping, whose readers would fail if the file were truncated.
+     *
+     * @param fileKey null if it is unknown
+     */
+    private record Use(@Nullable Object fileKey, BooleanSupplier isActive) {}
+
+    /** Static, because a store and its snapshots share files but not their instance. */
+    private static final Set<Use> USES = ConcurrentHashMap.newKeySet();
+
     private final Predicate<IOException> spaceReclaimer;
 
     RealFileSystem(Predicate<IOException> spaceReclaimer) {
@@ -57,13 +78,13 @@ final class RealFileSystem implements FileSystem {
         return switch (mode) {
             case READ -> new RealFile(path, FileChannel.open(path, READ));
             case READ_WRITE -> new RealFile(path, FileChannel.open(path, READ, WRITE));
-            case SHARED -> new SharedFile(path, fileKey(path), FileChannel.open(path, READ, WRITE));
+            case SHARED -> new SharedFile(path, FileChannel.open(path, READ, WRITE));
             case CREATE_NEW -> new RealFile(path, OwnerOnlyFiles.open(path, READ, WRITE, CREATE_NEW));
             case OVERWRITE -> new RealFile(path, OwnerOnlyFiles.open(path, READ, WRITE, CREATE, TRUNCATE_EXISTING));
         };
     }
 
-    /** Returns null if the key is unknown. The open that follows reports any lasting error. */
+    /** Returns null if the key is unknown. */
     private static @Nullable Object fileKey(Path path) {
         try {
             return Files.readAttributes(path, BasicFileAttributes.class).fileKey();
@@ -94,6 +115,47 @@ final class RealFileSystem implements FileSystem {
     @Override
     public void delete(Path path) throws IOException {
         retryWhileInUse(() -> Files.delete(path));
+    }
+
+    @Override
+    public void deleteGradually(Path path) throws IOException {
+        try (FileHandle file = openIfLargeAndUnshared(path)) {
+            delete(path);
+            if (file != null) {
+                try {
+                    syncDirectory(path.resolveSibling("")); // so that a crash cannot bring back a truncated file
+                    file.shrinkGradually(DELETE_STEP_BYTES);
+                } catch (IOException e) {
+                    LOG.debug("cannot truncate a deleted file; closing it frees its space", e);
+                }
+            }
+        }
+    }
+
+    private @Nullable FileHandle openIfLargeAndUnshared(Path path) {
+        if (WINDOWS) {
+            return null;
+        }
+        try {
+            var attributes = Files.readAttributes(path, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
+            boolean qualifies = attributes.isRegularFile()
+                    && attributes.size() >= 2 * DELETE_STEP_BYTES
+                    && Files.getAttribute(path, "unix:nlink").equals(1)
+                    && !isInUse(attributes.fileKey());
+            return qualifies ? open(path, OpenMode.READ_WRITE) : null;
+        } catch (IOException e) {
+            return null; // the deletion reports any error that matters
+        }
+    }
+
+    private static boolean isInUse(@Nullable Object fileKey) {
+        return fileKey == null
+                || activeUses().stream().anyMatch(use -> use.fileKey == null || use.fileKey.equals(fileKey));
+    }
+
+    private static Set<Use> activeUses() {
+        USES.removeIf(use -> !use.isActive.getAsBoolean());
+        return USES;
     }
 
     @Override
@@ -189,11 +251,14 @@ final class RealFileSystem implements FileSystem {
     /** Adds the path to every failure, since the JDK reports only "No space left on device". */
     private static class RealFile implements FileHandle {
         final Path path;
+        final @Nullable Object fileKey;
         private final FileChannel channel;
 
         RealFile(Path path, FileChannel channel) {
             this.path = path;
+            this.fileKey = fileKey(path);
             this.channel = channel;
+            activeUses().add(new Use(fileKey, channel::isOpen));
         }
 
         @Override
@@ -248,6 +313,7 @@ final class RealFileSystem implements FileSystem {
 
         @Override
         public MemorySegment map(long bytes, Arena arena) throws IOException {
+            activeUses().add(new Use(fileKey, arena.scope()::isAlive));
             try {
                 return channel.map(FileChannel.MapMode.READ_ONLY, 0, bytes, arena);
             } catch (IOException e) {
@@ -272,16 +338,13 @@ final class RealFileSystem implements FileSystem {
 
     /** Reads through a second channel, which is reopened when an interrupt has closed it. */
     private static final class SharedFile extends RealFile {
-        private final @Nullable Object fileKey;
-
         /** Opened by the first read. Writes are guarded by this. */
         private volatile @Nullable FileChannel reader;
 
         private volatile boolean closed;
 
-        SharedFile(Path path, @Nullable Object fileKey, FileChannel channel) {
+        SharedFile(Path path, FileChannel channel) {
             super(path, channel);
-            this.fileKey = fileKey;
         }
 
         @Override

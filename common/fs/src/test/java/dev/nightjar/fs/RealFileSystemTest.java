@@ -10,16 +10,21 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.nightjar.fs.FileSystem.OpenMode;
 import java.io.IOException;
+import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("platform")
 class RealFileSystemTest {
@@ -74,5 +79,37 @@ class RealFileSystemTest {
         assertThatThrownBy(() -> files.open(path, OpenMode.OVERWRITE)).hasMessageContaining("read-only");
         assertThatThrownBy(() -> files.delete(path)).hasMessageContaining("read-only");
         assertThat(path).hasContent("content");
+    }
+
+    /** The test's own channel is unknown to the file system, and so shows what has happened to the deleted file. */
+    @ParameterizedTest
+    @ValueSource(strings = {"unused", "unmapped", "open", "mapped", "linked"})
+    @DisabledOnOs(OS.WINDOWS)
+    @SuppressWarnings("try") // most cases close the file early
+    void only_a_file_that_nobody_uses_is_truncated_when_it_is_deleted(String use, @TempDir Path directory)
+            throws IOException {
+        int bytes = 3 * RealFileSystem.DELETE_STEP_BYTES;
+        Path path = Files.write(directory.resolve("file"), new byte[bytes]);
+        Path link = Files.createLink(directory.resolve("link"), path);
+        try (FileChannel observer = FileChannel.open(path);
+                Arena arena = Arena.ofConfined();
+                FileHandle file = FileSystem.real().open(link, OpenMode.READ)) {
+            try (Arena closed = Arena.ofConfined()) {
+                if (use.endsWith("mapped")) {
+                    var _ = file.map(bytes, use.equals("mapped") ? arena : closed);
+                }
+            }
+            if (!use.equals("open")) {
+                file.close();
+            }
+            if (!use.equals("linked")) {
+                Files.delete(link);
+            }
+
+            FileSystem.real().deleteGradually(path);
+
+            assertThat(path).doesNotExist();
+            assertThat(observer.size()).isEqualTo(use.startsWith("un") ? RealFileSystem.DELETE_STEP_BYTES : bytes);
+        }
     }
 }

@@ -285,16 +285,9 @@ final class SegmentDirectory {
         return segment;
     }
 
-    /**
-     * Deletes an obsolete segment in steps, because freeing a whole file at once can stall the log's fsyncs for 100 ms.
-     * The header stays until the end so that recovery can identify the file.
-     */
+    /** Deletes an obsolete segment in steps. The header stays until the end so that recovery can identify the file. */
     void deleteGradually(RaftSegment segment) throws IOException {
-        long stepBytes = options.segmentBytes() / DELETE_STEPS;
-        for (long size = segment.file.size() - stepBytes; size >= stepBytes; size -= stepBytes) {
-            segment.file.setSize(size);
-            segment.file.sync();
-        }
+        segment.file.shrinkGradually(options.segmentBytes() / DELETE_STEPS);
         delete(segment);
     }
 

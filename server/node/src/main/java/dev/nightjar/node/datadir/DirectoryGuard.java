@@ -118,6 +118,12 @@ final class DirectoryGuard implements AutoCloseable {
             }
 
             @Override
+            public void deleteGradually(Path path) throws IOException {
+                requireInPlace();
+                delegate.deleteGradually(path);
+            }
+
+            @Override
             public FileHandle open(Path path, FileSystem.OpenMode mode) throws IOException {
                 requireInPlace();
                 FileHandle file = delegate.open(path, mode);

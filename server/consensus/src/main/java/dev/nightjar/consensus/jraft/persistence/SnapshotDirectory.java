@@ -157,42 +157,50 @@ public final class SnapshotDirectory implements SnapshotStorage {
             references.merge(index, 1, Integer::sum);
         }
         if (previous > 0) {
-            release(previous);
+            release(previous, true);
         }
     }
 
-    /** Drops a reference to a snapshot, and deletes the snapshot if it was the last. */
-    private void release(long index) {
+    /**
+     * Drops a reference to a snapshot, and deletes the snapshot if it was the last.
+     *
+     * @param gradually false for readers, which JRaft closes under the lock of a replicator
+     */
+    private void release(long index, boolean gradually) {
         synchronized (this) {
             if (references.computeIfPresent(index, (_, count) -> count == 1 ? null : count - 1) != null) {
                 return;
             }
         }
-        deleteQuietly(SnapshotFiles.path(directory, index));
+        deleteQuietly(SnapshotFiles.path(directory, index), gradually);
     }
 
     /** A failure is only logged, because the next startup deletes what is left. */
-    private void deleteQuietly(Path snapshot) {
+    private void deleteQuietly(Path snapshot, boolean gradually) {
         try {
-            delete(snapshot);
+            delete(snapshot, gradually);
         } catch (IOException e) {
             LOG.atWarn().addKeyValue("error", e.toString()).log("failed to delete an unused Raft snapshot");
         }
     }
 
-    private void delete(Path path) throws IOException {
+    private void delete(Path path, boolean gradually) throws IOException {
         if (Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS)) {
             for (String name : fileSystem.list(path)) {
-                delete(path.resolve(name));
+                delete(path.resolve(name), gradually);
             }
         }
-        fileSystem.deleteIfExists(path);
+        if (gradually && fileSystem.exists(path)) {
+            fileSystem.deleteGradually(path);
+        } else {
+            fileSystem.deleteIfExists(path);
+        }
     }
 
     /** Deletes an obsolete or unfinished snapshot if it exists, or renames it if that fails. */
     private void discard(Path snapshot) throws IOException {
         try {
-            delete(snapshot);
+            delete(snapshot, false);
         } catch (IOException e) {
             setAside(snapshot, "cannot delete it: " + e);
         }
@@ -234,10 +242,11 @@ public final class SnapshotDirectory implements SnapshotStorage {
             references.merge(index, 1, Integer::sum);
         }
         try {
-            return new OpenSnapshot(fileSystem, SnapshotFiles.path(directory, index), self, () -> release(index));
+            return new OpenSnapshot(
+                    fileSystem, SnapshotFiles.path(directory, index), self, () -> release(index, false));
         } catch (IOException e) {
             LOG.atError().addKeyValue("error", e.toString()).log("failed to open the Raft snapshot");
-            release(index);
+            release(index, false);
             return null;
         }
     }
@@ -444,7 +453,7 @@ public final class SnapshotDirectory implements SnapshotStorage {
         @Override
         public void close(boolean keepDataOnError) throws IOException {
             if (!isOk() || index <= latestIndex) {
-                deleteQuietly(temporary);
+                deleteQuietly(temporary, false);
                 return;
             }
             Path target = SnapshotFiles.path(directory, index);

@@ -207,7 +207,7 @@ public final class SegmentSet {
         unmapper.unmapUnused();
         if (!files.locksMappedFiles()) {
             for (Segment segment : sources) {
-                files.delete(segment.path());
+                files.deleteGradually(segment.path());
             }
         }
     }
