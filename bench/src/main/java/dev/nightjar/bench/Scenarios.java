@@ -10,6 +10,7 @@ import dev.nightjar.bench.client.ClientSpeedScenario;
 import dev.nightjar.bench.endurance.EnduranceScenario;
 import dev.nightjar.bench.everyday.EverydayScenario;
 import dev.nightjar.bench.everyday.SteadyEverydayScenario;
+import dev.nightjar.bench.kv.BackgroundJobsScenario;
 import dev.nightjar.bench.kv.BackupScenario;
 import dev.nightjar.bench.kv.BackupWeekScenario;
 import dev.nightjar.bench.kv.KvScenarios;
@@ -28,6 +29,7 @@ import dev.nightjar.bench.topology.ReplicaScenario;
 import dev.nightjar.bench.watch.FanOutScenario;
 import dev.nightjar.bench.watch.KubernetesScenario;
 import dev.nightjar.bench.watch.SlowWatcherScenario;
+import dev.nightjar.bench.watch.TenMillionScenario;
 import dev.nightjar.bench.watch.WatcherScalingScenario;
 import java.util.ArrayList;
 import java.util.List;
@@ -45,8 +47,10 @@ final class Scenarios {
                 new FanOutScenario(Row.Phase.WARM),
                 new FanOutScenario(Row.Phase.STEADY),
                 new WatcherScalingScenario(),
+                new TenMillionScenario(),
                 new SlowWatcherScenario(),
                 new KubernetesScenario(),
+                new BackgroundJobsScenario(),
                 new RestartScenario(),
                 new FailoverScenario(),
                 new DistanceScenario(),

@@ -112,7 +112,15 @@ class ScenariosTest {
     @Test
     void local_run_reports_rows_and_leaves_no_processes_or_data() throws IOException, InterruptedException {
         List<Scenario> scenarios = Scenarios.all().stream()
-                .filter(scenario -> Set.of("renewals", "memory", "growth", "watchers", "kubernetes", "restart")
+                .filter(scenario -> Set.of(
+                                "renewals",
+                                "memory",
+                                "growth",
+                                "watchers",
+                                "watchers-10m",
+                                "background-jobs",
+                                "kubernetes",
+                                "restart")
                         .contains(scenario.name()))
                 .toList();
         StringWriter output = new StringWriter();

@@ -230,6 +230,11 @@ public final class Member {
         return clientUrl;
     }
 
+    /** Returns what all processes of this member have logged. */
+    public String log() throws IOException {
+        return new String(Files.readAllBytes(log), StandardCharsets.UTF_8);
+    }
+
     /** Returns the directory that has the data and logs of all members, and is deleted with the cluster. */
     public Path clusterDirectory() {
         return Objects.requireNonNull(log.getParent());
@@ -297,9 +302,7 @@ public final class Member {
     }
 
     private IOException failure(String what) throws IOException {
-        List<String> lines = new String(Files.readAllBytes(log), StandardCharsets.UTF_8)
-                .lines()
-                .toList();
+        List<String> lines = log().lines().toList();
         List<String> tail = lines.subList(Math.max(0, lines.size() - LOG_TAIL_LINES), lines.size());
         return new IOException("member " + dataDirectory.getFileName() + " " + what + "; its log ends with:\n"
                 + String.join("\n", tail));

@@ -34,9 +34,6 @@ import org.jspecify.annotations.Nullable;
  * latency is recorded from the time at which its write was sent. Not thread-safe.
  */
 public final class Watchers implements AutoCloseable {
-    /** How long a server may take to create the watchers, or to deliver a backlog of events. */
-    private static final Duration TIME_LIMIT = Duration.ofMinutes(1);
-
     /** Events that are missing after this long without any response count as lost. */
     private static final Duration MAX_SILENCE = Duration.ofSeconds(30);
 
@@ -56,6 +53,8 @@ public final class Watchers implements AutoCloseable {
     private final AtomicReference<@Nullable RuntimeException> failure = new AtomicReference<>();
     private volatile Consumer<Event> listener = _ -> {};
     private volatile boolean paused;
+    private volatile boolean canceled;
+    private Duration timeLimit = Duration.ofMinutes(1);
 
     /** Opens connections to an endpoint, without any watchers yet. */
     public Watchers(Cluster cluster, int endpoint, int connectionCount, WriteTracker writes)
@@ -70,6 +69,28 @@ public final class Watchers implements AutoCloseable {
     /** Sets a listener for all later events. It runs on an event loop, before {@link #awaitEvents} counts the event. */
     public void onEvent(Consumer<Event> listener) {
         this.listener = listener;
+    }
+
+    /** Sets how long a server may take to create watchers, or to deliver a backlog of events. The default is a minute. */
+    void setTimeLimit(Duration limit) {
+        timeLimit = limit;
+    }
+
+    /** Like {@link #add(int)}, but returns false if the server refuses a watcher. */
+    boolean tryAdd(int count) throws InterruptedException {
+        try {
+            add(count);
+            return true;
+        } catch (Check.FailedException e) {
+            if (!canceled) {
+                throw e;
+            }
+            return false;
+        }
+    }
+
+    long created() {
+        return created.get();
     }
 
     /** Creates watchers that start with the next write, on one new stream per connection, and waits for them. */
@@ -127,7 +148,7 @@ public final class Watchers implements AutoCloseable {
      * Waits for the events of all acknowledged writes, and checks them. No write may be in flight.
      *
      * @return the latencies in nanoseconds of the events since the previous call
-     * @throws TimeLimitException if events are still arriving after a minute
+     * @throws TimeLimitException if events are still arriving at the time limit
      */
     public Histogram awaitEvents() throws InterruptedException {
         await(events, checker.expectedEvents(), "events delivered");
@@ -157,9 +178,9 @@ public final class Watchers implements AutoCloseable {
                 throw new Check.FailedException("only %d of %d %s, and none for %d s"
                         .formatted(current, target, what, MAX_SILENCE.toSeconds()));
             }
-            if (now - start > TIME_LIMIT.toNanos()) {
+            if (now - start > timeLimit.toNanos()) {
                 throw new TimeLimitException(
-                        "%d of %d %s after %d s".formatted(current, target, what, TIME_LIMIT.toSeconds()));
+                        "%d of %d %s after %d s".formatted(current, target, what, timeLimit.toSeconds()));
             }
             Delays.waitFor(POLL_INTERVAL);
         }
@@ -221,6 +242,7 @@ public final class Watchers implements AutoCloseable {
 
         private void handle(WatchResponse response) {
             if (response.getCanceled()) {
+                canceled = true;
                 throw new Check.FailedException("a watcher was canceled: "
                         + TextFormat.printer().emittingSingleLine(true).printToString(response));
             }
