@@ -15,8 +15,10 @@ import io.grpc.Status;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
+import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOption;
+import io.netty.channel.ChannelPipeline;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.handler.codec.TooLongFrameException;
@@ -34,6 +36,7 @@ import io.netty.handler.codec.http.LastHttpContent;
 import io.netty.handler.codec.http.TooLongHttpHeaderException;
 import io.netty.handler.codec.http.TooLongHttpLineException;
 import io.netty.handler.codec.http.websocketx.WebSocketFrame;
+import io.netty.handler.flow.FlowControlHandler;
 import io.netty.handler.ssl.SslCloseCompletionEvent;
 import io.netty.util.AsciiString;
 import java.nio.charset.StandardCharsets;
@@ -101,7 +104,7 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
     private Http1ServerHandler(Connection connection) {
         this.connection = connection;
         channel = connection.channel();
-        meter = new Http1InputMeter(connection.account(), () -> evict(ResourcePool.TOO_MANY_BYTES));
+        meter = new Http1InputMeter(connection.account(), this::rejectInput);
         reader = new Http1Reader(connection);
         tlsRecords = channel.pipeline().get(TlsRecordDecoder.class);
     }
@@ -315,6 +318,22 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
                 .setInt(CONTENT_LENGTH, body.length)
                 .set(CONNECTION, HttpHeaderValues.CLOSE);
         channel.writeAndFlush(response).addListener(ChannelFutureListener.CLOSE);
+    }
+
+    /**
+     * Evicts the connection and drops its decoded input, which is not charged. Netty would remove the handlers that hold it
+     * only after it has read from all other connections, whose input may be rejected too.
+     */
+    private void rejectInput() {
+        evict(ResourcePool.TOO_MANY_BYTES);
+        ChannelPipeline pipeline = channel.pipeline();
+        // From the end, because a handler that is removed passes its input on.
+        for (Class<? extends ChannelHandler> type :
+                List.of(Http1ServerHandler.class, FlowControlHandler.class, HttpServerCodec.class)) {
+            if (pipeline.get(type) != null) {
+                pipeline.remove(type);
+            }
+        }
     }
 
     /** Closes the connection to free its memory, without waiting for the client to read the error. */

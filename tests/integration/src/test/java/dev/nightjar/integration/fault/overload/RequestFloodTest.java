@@ -33,8 +33,11 @@ import io.grpc.stub.ClientCalls;
 import io.netty.handler.codec.http2.Http2Headers;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Base64;
 import java.util.Collections;
 import java.util.List;
@@ -46,6 +49,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Floods a server that has a small heap with connections, calls and incomplete requests, while another client keeps
@@ -129,6 +134,34 @@ class RequestFloodTest {
         String head = "GET /health HTTP/1.1\r\nHost: x\r\n" + "a:b\r\n".repeat(15_000);
         assertRejectsFlood(
                 500, "429 Too Many Requests", client -> client.startReading().sendText(head));
+    }
+
+    /** The paused server finds all connections readable in one poll, and cleans up the rejected ones only after that. */
+    @ParameterizedTest
+    @ValueSource(strings = {"a:b\r\n", "\r\nGET / HTTP/1.1\r\nHost:x\r\n"})
+    void survives_http1_input_that_arrives_on_all_connections_at_once(String repeated) throws IOException {
+        byte[] input = ("GET /health HTTP/1.1\r\nHost: x\r\n" + repeated.repeat(60_000 / repeated.length()))
+                .getBytes(US_ASCII);
+        List<Socket> sockets = new ArrayList<>();
+        try {
+            while (sockets.size() < 500) {
+                sockets.add(new Socket(
+                        InetAddress.getLoopbackAddress(), fresh.server().clientPort()));
+            }
+            assertNewClientsAreServed(); // so the earlier connections have been accepted
+            fresh.server().pause();
+            for (Socket socket : sockets) {
+                socket.getOutputStream().write(input);
+            }
+            fresh.server().resume();
+
+            var _ = fresh.server().output().await(LIMIT_MESSAGE, TIMEOUT);
+            assertNewClientsAreServed();
+        } finally {
+            for (Socket socket : sockets) {
+                socket.close();
+            }
+        }
     }
 
     @Test
