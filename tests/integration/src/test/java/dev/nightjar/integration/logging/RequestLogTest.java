@@ -74,6 +74,12 @@ class RequestLogTest {
         assertThatThrownBy(() -> fresh.api().kv().range(future)).hasMessageContaining("future revision");
     }
 
+    /** Stops the server first, because a line can arrive after the response to its request. */
+    private List<JsonObject> allLines(String message) {
+        int _ = fresh.server().terminate();
+        return LogLine.withMessage(fresh.server(), message);
+    }
+
     private static String stats(JsonObject line) {
         return String.join(
                 " ",
@@ -86,7 +92,7 @@ class RequestLogTest {
     @Test
     void slow_request_is_logged_with_keys_and_sizes() {
         sendRequests();
-        List<JsonObject> lines = LogLine.withMessage(fresh.server(), "request stats");
+        List<JsonObject> lines = allLines("request stats");
         assertThat(lines.stream().map(RequestLogTest::stats))
                 .containsExactly(
                         "/etcdserverpb.KV/Put 1 20 0",
@@ -125,7 +131,9 @@ class RequestLogTest {
     void slow_apply_is_logged_and_counted() {
         double before = ServerHttp.metric(fresh.server(), "etcd_server_slow_apply_total");
         sendRequests();
-        List<JsonObject> lines = LogLine.withMessage(fresh.server(), "apply request took too long");
+        assertThat(ServerHttp.metric(fresh.server(), "etcd_server_slow_apply_total"))
+                .isGreaterThanOrEqualTo(before + 6);
+        List<JsonObject> lines = allLines("apply request took too long");
         assertThat(lines.stream().map(line -> LogLine.text(line, "request")))
                 .anyMatch(request -> request.contains("put:") && request.contains("value_size:9"))
                 .anyMatch(request -> request.contains("txn:"))
@@ -137,8 +145,6 @@ class RequestLogTest {
                     assertThat(LogLine.text(line, "took")).matches("[0-9.]+(ns|µs|ms|s)");
                     assertThat(LogLine.text(line, "expected-duration")).isEqualTo("1ns");
                 });
-        assertThat(ServerHttp.metric(fresh.server(), "etcd_server_slow_apply_total"))
-                .isGreaterThanOrEqualTo(before + 6);
     }
 
     @Test
