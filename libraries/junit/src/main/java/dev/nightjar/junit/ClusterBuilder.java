@@ -5,17 +5,11 @@
 package dev.nightjar.junit;
 
 import dev.nightjar.junit.internal.ClusterSpec;
-import java.io.IOException;
-import java.io.InputStream;
-import java.io.InputStreamReader;
-import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Properties;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -81,23 +75,17 @@ public abstract sealed class ClusterBuilder<B extends ClusterBuilder<B>>
     }
 
     /**
-     * Adds the keys of a {@linkplain Properties#load(java.io.Reader) properties file} in UTF-8.
+     * Adds the keys of a {@linkplain java.util.Properties#load(java.io.Reader) properties file} or a YAML file, in UTF-8.
      *
-     * @param name of a resource, relative to the root of the class path
-     * @throws IllegalArgumentException if there is no such resource
+     * <p>A YAML file is one map. The keys of nested maps are joined with a slash, so {@code app: {color: green}} sets
+     * {@code app/color}. Values are stored as written, and cannot be lists.
+     *
+     * @param name of a resource, relative to the root of the class path; ends in {@code .properties}, {@code .yaml} or
+     *     {@code .yml}
+     * @throws IllegalArgumentException if the resource is missing or malformed, or has another extension
      */
     public final B seedResource(String name) {
-        Properties properties = new Properties();
-        try (InputStream in = resourceLoader().getResourceAsStream(name.replaceFirst("^/", ""))) {
-            if (in == null) {
-                throw new IllegalArgumentException("the seed resource " + name + " is not on the class path");
-            }
-            properties.load(new InputStreamReader(in, StandardCharsets.UTF_8));
-        } catch (IOException e) {
-            throw new UncheckedIOException("cannot read the seed resource " + name, e);
-        }
-        properties.stringPropertyNames().forEach(key -> seed(key, properties.getProperty(key, "")));
-        return self();
+        return seed(SeedResource.read(name, resourceLoader()));
     }
 
     static ClassLoader resourceLoader() {

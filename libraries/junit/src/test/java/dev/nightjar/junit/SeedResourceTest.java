@@ -1,0 +1,77 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.junit;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+
+import java.io.IOException;
+import java.net.URL;
+import java.net.URLClassLoader;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class SeedResourceTest {
+    private static Map<String, String> read(Path directory, String name, String content) throws IOException {
+        Files.writeString(directory.resolve(name), content);
+        Thread thread = Thread.currentThread();
+        ClassLoader original = thread.getContextClassLoader();
+        try (var loader = new URLClassLoader(new URL[] {directory.toUri().toURL()}, null)) {
+            thread.setContextClassLoader(loader);
+            return NightjarCluster.builder().seedResource(name).spec().seed();
+        } finally {
+            thread.setContextClassLoader(original);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"seed.yaml", "seed.YML"})
+    void yaml_is_nested_with_slashes_and_keeps_values_as_written(String name, @TempDir Path directory)
+            throws IOException {
+        String yaml = """
+                colour: "gr\u00fcn" # a comment
+                /app/:
+                  db: &db {version: 1.10, mode: 010}
+                  copy: *db
+                  empty:
+                  application.yaml: |
+                    hosts: [a, b]
+                """;
+
+        assertThat(read(directory, name, yaml))
+                .isEqualTo(Map.of(
+                        "colour", "gr\u00fcn",
+                        "/app/db/version", "1.10",
+                        "/app/db/mode", "010",
+                        "/app/copy/version", "1.10",
+                        "/app/copy/mode", "010",
+                        "/app/empty", "",
+                        "/app/application.yaml", "hosts: [a, b]\n"));
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            seed.json | {"a": "b"}          | must end in .properties, .yaml or .yml
+            seed      | a=b                 | must end in .properties, .yaml or .yml
+            seed.yaml | a=b                 | is not a map
+            seed.yaml | a: [b               | line 1
+            seed.yaml | a: {b: [c]}         | a/b is a list
+            seed.yaml | {a/b: 1, a: {b: 2}} | a/b is set twice
+            seed.yaml | a: &a {b: *a}       | a/b contains itself
+            seed.yaml | a: {<<: {b: c}}     | merge key
+            seed.yaml | {[a]: b}            | is malformed
+            seed.yaml | a: b;---;c: d       | more than one document
+            """)
+    void what_cannot_become_keys_is_rejected(String name, String content, String reason, @TempDir Path directory) {
+        assertThatIllegalArgumentException()
+                .isThrownBy(() -> read(directory, name, content.replace(';', '\n')))
+                .withMessageContainingAll("seed resource " + name, reason);
+    }
+}
