@@ -61,6 +61,7 @@ final class ConfigImporter implements ApplicationListener<ApplicationEnvironment
         Binder binder = Binder.get(environment);
         NightjarProperties properties = binder.bindOrCreate("nightjar", NightjarProperties.class);
         ConfigFormat format = ConfigFormat.of(environment);
+        locations.forEach(location -> location.checkPrefix(format, binder));
         Collection<KeyValue> entries = List.of();
         try (NightjarClient client = properties.connect(name -> bundle(binder, name))) {
             entries = readPermitted(

@@ -26,6 +26,7 @@ import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.MapPropertySource;
 import org.springframework.core.env.PropertySource;
+import org.springframework.util.ClassUtils;
 import org.springframework.util.StringUtils;
 
 /**
@@ -34,6 +35,9 @@ import org.springframework.util.StringUtils;
  */
 final class ConfigLocation extends ConfigDataResource {
     static final String SCHEME = "nightjar:";
+
+    private static final boolean DISCOVERY_PRESENT = ClassUtils.isPresent(
+            "org.springframework.cloud.client.discovery.DiscoveryClient", ConfigLocation.class.getClassLoader());
 
     /** A key or a prefix. */
     private final String path;
@@ -85,7 +89,7 @@ final class ConfigLocation extends ConfigDataResource {
 
     /** Returns the imported prefix. A slash is added, so that {@code app} excludes {@code apple/}. */
     String basePrefix() {
-        return path.isEmpty() || path.endsWith("/") ? path : path + "/";
+        return path.endsWith("/") ? path : path + "/";
     }
 
     /** Returns the document's key or the prefix. A profile has {@code db-dev.yaml} or {@code app,dev/}. */
@@ -103,9 +107,38 @@ final class ConfigLocation extends ConfigDataResource {
         return profile == null ? prefix : prefix.replaceFirst("/\\z", "") + "," + profile + "/";
     }
 
-    /** Returns whether it has keys of its own. Only an active profile adds a prefix, and none to the root. */
+    /** Returns whether it has keys of its own. Only an active profile adds a prefix. */
     boolean hasRange(ConfigFormat format) {
-        return profile == null || isDocument(format) || (active && basePrefix().length() > 1);
+        return profile == null || isDocument(format) || active;
+    }
+
+    /**
+     * Rejects a prefix that covers more than configuration. The root holds the secrets of other applications, and each lock
+     * or registration under an imported prefix would cause a refresh.
+     */
+    void checkPrefix(ConfigFormat format, Binder binder) {
+        if (isDocument(format) || !hasRange(format)) {
+            return;
+        }
+        if (path.matches("[/\\s]*")) {
+            throw new IllegalArgumentException("cannot import " + declaration() + ", which would be all keys of the"
+                    + " store or namespace; name the prefix of this application, as in nightjar:/config/app/");
+        }
+        NightjarProperties.Locks locks = binder.bindOrCreate("nightjar.locks", NightjarProperties.Locks.class);
+        checkDisjoint(key(format), "nightjar.locks.prefix", locks.prefix());
+        var discovery = binder.bindOrCreate("nightjar.discovery", NightjarDiscoveryProperties.class);
+        if (DISCOVERY_PRESENT
+                && discovery.enabled()
+                && binder.bind("spring.cloud.discovery.enabled", Boolean.class).orElse(true)) {
+            checkDisjoint(key(format), "nightjar.discovery.prefix", discovery.prefix());
+        }
+    }
+
+    private void checkDisjoint(String imported, String property, String reserved) {
+        if (imported.startsWith(reserved) || reserved.startsWith(imported)) {
+            throw new IllegalArgumentException("cannot import " + this + ", which overlaps " + property + "=" + reserved
+                    + "; change one of the two prefixes");
+        }
     }
 
     KeyRange range(ConfigFormat format) {

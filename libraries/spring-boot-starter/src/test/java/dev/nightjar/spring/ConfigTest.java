@@ -25,6 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.BeanCreationException;
 import org.springframework.boot.builder.SpringApplicationBuilder;
@@ -135,6 +136,34 @@ class ConfigTest {
         }
         assertThatThrownBy(() -> Application.run(cluster, "--spring.config.import=nightjar:/absent.yaml"))
                 .isInstanceOf(ConfigDataLocationNotFoundException.class);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            nightjar:                       | --min=1                               | all keys
+            optional:nightjar:              | --min=1                               | all keys
+            nightjar:/app,nightjar:/        | --min=1                               | all keys
+            optional:nightjar://            | --min=1                               | all keys
+            nightjar:                       | --nightjar.namespace=/prod/           | all keys
+            nightjar:/locks                 | --min=1                               | nightjar.locks.prefix
+            nightjar:/app                   | --nightjar.locks.prefix=/app/locks/   | nightjar.locks.prefix
+            optional:nightjar:/services/app | --min=1                               | nightjar.discovery.prefix
+            nightjar:/app                   | --nightjar.discovery.prefix=/app/all/ | nightjar.discovery.prefix
+            """)
+    void import_of_keys_that_are_not_configuration_is_rejected(
+            String imports, String argument, String reason, NightjarCluster cluster) {
+        assertThatThrownBy(() -> Application.run(cluster, "--spring.config.import=" + imports, argument)
+                        .close())
+                .hasMessageContainingAll("cannot import nightjar:", reason);
+    }
+
+    @Test
+    void prefix_of_the_registry_can_be_imported_without_discovery(NightjarCluster cluster) {
+        cluster.put("/services/app/min", "5");
+        try (var context = Application.run(
+                cluster, "--spring.config.import=nightjar:/services/app", "--nightjar.discovery.enabled=false")) {
+            assertThat(limits(context)).isEqualTo("5..0");
+        }
     }
 
     @Test
