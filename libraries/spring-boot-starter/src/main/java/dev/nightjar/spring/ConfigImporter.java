@@ -94,7 +94,7 @@ final class ConfigImporter implements ApplicationListener<ApplicationEnvironment
             }
             config.documentsOf(location).forEach(source -> warnOfIgnored(event, source));
         }
-        var unused = config.applyTo(environment);
+        config.applyTo(environment);
     }
 
     private static void failUnlessIgnored(ConfigLocation missing, Binder binder) {

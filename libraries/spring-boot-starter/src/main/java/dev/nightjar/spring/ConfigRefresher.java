@@ -13,7 +13,6 @@ import dev.nightjar.Subscription;
 import dev.nightjar.client.NightjarClient;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -25,6 +24,7 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.event.ContextClosedEvent;
 import org.springframework.context.event.ContextRefreshedEvent;
 import org.springframework.context.event.EventListener;
+import org.springframework.core.env.MutablePropertySources;
 
 /**
  * Keeps the imported properties current, and refreshes the application when they change. Thread-safe.
@@ -94,34 +94,42 @@ final class ConfigRefresher implements LocalCache.Listener {
     @Override
     public void onChange(LocalCache.Snapshot snapshot, List<Event> events) {
         Thread.currentThread().setContextClassLoader(context.getClassLoader());
-        Set<String> changed;
+        ConfigChange change;
         try {
             var config = new ImportedConfig(
                     locations, format, snapshot.range(KeyRange.all()).values());
             synchronized (environmentLock) {
-                changed = config.applyTo(context.getEnvironment());
+                MutablePropertySources sources = context.getEnvironment().getPropertySources();
+                MutablePropertySources before = new MutablePropertySources(sources);
+                config.applyTo(context.getEnvironment());
+                change = ConfigChange.between(before, sources);
             }
         } catch (RuntimeException e) {
             LOG.error("keeping the configuration from before revision {}: {}", snapshot.revision(), e.getMessage());
             return;
         }
-        if (!changed.isEmpty()) {
-            refresh(changed, snapshot.revision());
+        change.overridden()
+                .forEach((source, names) -> LOG.warn(
+                        "the change of {} at revision {} is overridden by {}", names, snapshot.revision(), source));
+        if (!change.stale().isEmpty()) {
+            refresh(change, snapshot.revision());
         }
     }
 
-    private void refresh(Set<String> changed, long revision) {
+    private void refresh(ConfigChange change, long revision) {
         try {
             try {
-                context.publishEvent(new EnvironmentChangeEvent(context, changed));
+                context.publishEvent(new EnvironmentChangeEvent(context, change.stale()));
             } finally {
                 scope.refreshAll(); // one bean that cannot be rebound must not keep all others stale
             }
             // Creates the beans now. One created on demand during the next change could read from two revisions.
             scope.start(new ContextRefreshedEvent(context));
-            LOG.info("refreshed {} at revision {}", changed, revision);
+            if (!change.effective().isEmpty()) {
+                LOG.info("refreshed {} at revision {}", change.effective(), revision);
+            }
         } catch (Throwable e) { // other JVM languages throw checked exceptions here
-            LOG.error("failed to refresh {} at revision {}", changed, revision, e);
+            LOG.error("failed to refresh {} at revision {}", change.stale(), revision, e);
         }
     }
 }

@@ -11,20 +11,15 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.UUID;
 import java.util.WeakHashMap;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.config.ConfigDataEnvironmentPostProcessor;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.cloud.bootstrap.encrypt.DecryptEnvironmentPostProcessor;
 import org.springframework.core.env.AbstractEnvironment;
 import org.springframework.core.env.ConfigurableEnvironment;
-import org.springframework.core.env.EnumerablePropertySource;
 import org.springframework.core.env.MapPropertySource;
 import org.springframework.core.env.MutablePropertySources;
 import org.springframework.core.env.PropertySource;
@@ -42,8 +37,10 @@ import org.springframework.util.ClassUtils;
 final class ImportedConfig {
     static final String ID_PROPERTY = "nightjar.config.id";
 
+    /** The name of the source in which Spring Cloud keeps the plain text of encrypted values. */
+    static final String DECRYPTED = "decrypted";
+
     private static final String DEFAULT_PROPERTIES = "defaultProperties";
-    private static final String DECRYPTED = "decrypted";
 
     private static final boolean CLOUD_PRESENT = ClassUtils.isPresent(
             "org.springframework.cloud.bootstrap.encrypt.DecryptEnvironmentPostProcessor",
@@ -72,10 +69,9 @@ final class ImportedConfig {
     /**
      * Replaces the imported properties, one source at a time, as Spring Cloud does for files.
      *
-     * @return the names of the properties that have changed in any source
      * @throws RuntimeException if Spring rejects a document or cannot decrypt a value; nothing has changed then
      */
-    Set<String> applyTo(ConfigurableEnvironment environment) {
+    void applyTo(ConfigurableEnvironment environment) {
         String id = UUID.randomUUID().toString();
         BY_ID.put(id, this);
         Predicate<String> active = selectActive(environment, id);
@@ -99,7 +95,7 @@ final class ImportedConfig {
         } else if (!target.contains(DEFAULT_PROPERTIES)) {
             target.addLast(new MapPropertySource(DEFAULT_PROPERTIES, new HashMap<>(Map.of(ID_PROPERTY, id))));
         }
-        return update(target, next.getPropertySources());
+        update(target, next.getPropertySources());
     }
 
     /** Returns a test for the names of the active sections. */
@@ -134,18 +130,17 @@ final class ImportedConfig {
         return copy;
     }
 
-    private static boolean isManaged(PropertySource<?> source) {
+    /** Returns whether {@link #applyTo} replaces a source. */
+    static boolean isManaged(PropertySource<?> source) {
         return source.getName().startsWith(ConfigLocation.SCHEME)
                 || source.getName().equals(DECRYPTED);
     }
 
-    private static Set<String> update(MutablePropertySources target, MutablePropertySources next) {
-        Set<String> changed = new TreeSet<>();
+    private static void update(MutablePropertySources target, MutablePropertySources next) {
         String higher = null;
         for (PropertySource<?> source : next) {
             String name = source.getName();
             if (isManaged(source)) {
-                addChanges(target.get(name), source, changed);
                 if (target.contains(name)) {
                     target.replace(name, source);
                 } else if (higher == null) {
@@ -158,21 +153,9 @@ final class ImportedConfig {
         }
         for (PropertySource<?> source : target) {
             if (isManaged(source) && !next.contains(source.getName())) {
-                addChanges(target.remove(source.getName()), null, changed);
+                target.remove(source.getName());
             }
         }
-        return changed;
-    }
-
-    private static void addChanges(
-            @Nullable PropertySource<?> before, @Nullable PropertySource<?> after, Set<String> changed) {
-        Stream.of(before, after)
-                .filter(EnumerablePropertySource.class::isInstance)
-                .flatMap(source -> Stream.of(((EnumerablePropertySource<?>) source).getPropertyNames()))
-                .filter(name -> before == null
-                        || after == null
-                        || !Objects.equals(before.getProperty(name), after.getProperty(name)))
-                .forEach(changed::add);
     }
 
     /** A separate class, which is not loaded without Spring Cloud. */

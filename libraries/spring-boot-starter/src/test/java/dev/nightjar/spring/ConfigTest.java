@@ -16,6 +16,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashSet;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
@@ -36,6 +37,8 @@ import org.springframework.cloud.context.environment.EnvironmentChangeEvent;
 import org.springframework.cloud.context.refresh.ContextRefresher;
 import org.springframework.context.ApplicationContext;
 import org.springframework.core.env.Environment;
+import org.springframework.core.env.StandardEnvironment;
+import org.springframework.core.env.SystemEnvironmentPropertySource;
 
 @NightjarTest(
         seed = {"/app/min=1", "/shared/max=2"},
@@ -163,6 +166,48 @@ class ConfigTest {
         try (var context = Application.run(
                 cluster, "--spring.config.import=nightjar:/services/app", "--nightjar.discovery.enabled=false")) {
             assertThat(limits(context)).isEqualTo("5..0");
+        }
+    }
+
+    @Test
+    @ExtendWith(OutputCaptureExtension.class)
+    void log_tells_effective_changes_from_overridden_ones(NightjarCluster cluster, Store store, CapturedOutput log) {
+        cluster.put("/app/application-dev.yaml", "{pool.maxSize: 1, hosts: [a]}");
+        cluster.put("/app/moved", "same");
+        cluster.put("/shared/gone", "1");
+        var environment = new StandardEnvironment();
+        String variables = StandardEnvironment.SYSTEM_ENVIRONMENT_PROPERTY_SOURCE_NAME;
+        environment
+                .getPropertySources()
+                .replace(variables, new SystemEnvironmentPropertySource(variables, Map.of("DB_USERNAME", "env")));
+        try (var context = Application.builder(cluster)
+                .environment(environment)
+                .run(IMPORT, "--spring.profiles.active=dev", "--gone=2", "--logging.level.dev.nightjar.spring=info")) {
+            cluster.put("/shared/min", "7");
+            Application.eventually().until(() -> log.getAll().contains("[min]"));
+            assertThat(log.getAll()).contains("[min] at revision").doesNotContain("refreshed");
+            assertThat(context.getBean(Application.class).changes).isEmpty();
+
+            store.txn(Op.when()
+                    .then(
+                            Op.put("/app/pool/max-size", "2"),
+                            Op.put("/app/application.yaml", "hosts: [b, c]"),
+                            Op.put("/app/db/user-name", "store"),
+                            Op.delete("/shared/gone"),
+                            Op.delete("/app/moved"),
+                            Op.put("/shared/moved", "same"),
+                            Op.put("/shared/max", "3")));
+            Application.eventually().until(() -> log.getAll().contains("refreshed"));
+
+            assertThat(log.getAll().lines().filter(line -> line.contains("ConfigRefresher")))
+                    .map(line -> line.replaceFirst(".*? : ", "").replaceFirst(" at revision \\d+", ""))
+                    .containsExactlyInAnyOrder(
+                            "the change of [min] is overridden by nightjar:/app",
+                            "the change of [hosts[0], hosts[1], pool.max-size] is overridden by"
+                                    + " nightjar:/app (dev) [/app/application-dev.yaml]",
+                            "the change of [db.user-name] is overridden by systemEnvironment",
+                            "the change of [gone] is overridden by commandLineArgs",
+                            "refreshed [max]");
         }
     }
 
