@@ -13,6 +13,9 @@ import dev.nightjar.Subscription;
 import dev.nightjar.client.NightjarClient;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -36,6 +39,9 @@ import org.springframework.core.env.MutablePropertySources;
 final class ConfigRefresher implements LocalCache.Listener {
     private static final Logger LOG = LoggerFactory.getLogger(ConfigRefresher.class);
 
+    /** Limits the wait for a refresh that cannot end, as when a listener has called {@code System.exit}. */
+    private static final long STOP_TIMEOUT_SECONDS = 10;
+
     private final ConfigurableApplicationContext context;
     private final RefreshScope scope;
     private final Supplier<NightjarClient> connector;
@@ -44,6 +50,10 @@ final class ConfigRefresher implements LocalCache.Listener {
     private final ConfigFormat format;
     private final RetryingExecutor subscriber = new RetryingExecutor("follow the imported configuration");
     private volatile @Nullable NightjarClient client;
+    private volatile boolean stopped;
+
+    /** Held for a whole refresh, which runs the application's code. */
+    private final Lock refreshLock = new ReentrantLock();
 
     /** @param environmentLock the monitor that Spring Cloud holds while it replaces property sources */
     ConfigRefresher(
@@ -72,7 +82,20 @@ final class ConfigRefresher implements LocalCache.Listener {
         NightjarClient started = client;
         if (context.equals(event.getApplicationContext()) && started != null) {
             subscriber.close();
+            awaitLastRefresh();
             started.close();
+        }
+    }
+
+    /** A refresh fails if the context destroys its beans at the same time. */
+    private void awaitLastRefresh() {
+        stopped = true;
+        try {
+            if (refreshLock.tryLock(STOP_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
+                refreshLock.unlock();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
         }
     }
 
@@ -94,6 +117,17 @@ final class ConfigRefresher implements LocalCache.Listener {
     @Override
     public void onChange(LocalCache.Snapshot snapshot, List<Event> events) {
         Thread.currentThread().setContextClassLoader(context.getClassLoader());
+        refreshLock.lock();
+        try {
+            if (!stopped) {
+                apply(snapshot);
+            }
+        } finally {
+            refreshLock.unlock();
+        }
+    }
+
+    private void apply(LocalCache.Snapshot snapshot) {
         ConfigChange change;
         try {
             var config = new ImportedConfig(

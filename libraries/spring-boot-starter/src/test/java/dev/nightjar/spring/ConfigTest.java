@@ -359,6 +359,36 @@ class ConfigTest {
     }
 
     @Test
+    @ExtendWith(OutputCaptureExtension.class)
+    void closing_waits_for_a_refresh_in_progress(NightjarCluster cluster, CapturedOutput log) {
+        CompletableFuture<Boolean> refreshing = new CompletableFuture<>();
+        CompletableFuture<Boolean> resumed = new CompletableFuture<>();
+        try (var context = Application.run(cluster, IMPORT)) {
+            context.addApplicationListener(event -> {
+                if (event instanceof EnvironmentChangeEvent) {
+                    refreshing.complete(true);
+                    resumed.join();
+                }
+            });
+            cluster.put("/app/min", "2");
+            refreshing.join();
+
+            Thread closer = new Thread(context::close);
+            closer.start();
+            Application.eventually()
+                    .until(() -> !closer.isAlive()
+                            || Stream.of(closer.getStackTrace())
+                                    .anyMatch(frame -> frame.getMethodName().equals("tryLock")));
+            boolean activeDuringRefresh = context.isActive();
+            resumed.complete(true);
+            Application.eventually().until(() -> !closer.isAlive());
+
+            assertThat(activeDuringRefresh).isTrue();
+            assertThat(log.getAll()).doesNotContain(" ERROR ");
+        }
+    }
+
+    @Test
     void connection_settings_are_not_imported_in_any_spelling(NightjarCluster cluster) {
         cluster.put("/app/Night-Jar/namespace", "other/");
         try (var context = Application.run(cluster, IMPORT)) {
