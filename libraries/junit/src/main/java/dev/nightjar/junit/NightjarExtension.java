@@ -4,9 +4,11 @@
  */
 package dev.nightjar.junit;
 
+import dev.nightjar.junit.internal.ClassCluster;
 import dev.nightjar.junit.internal.ClusterSpec;
 import dev.nightjar.junit.internal.Launcher;
 import java.net.URI;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.extension.AfterAllCallback;
@@ -27,7 +29,7 @@ import org.junit.jupiter.api.extension.ParameterResolver;
  * @RegisterExtension
  * static final NightjarExtension nightjar = NightjarExtension.builder().members(3).build();
  *
- * @DynamicPropertySource // for Spring
+ * @DynamicPropertySource // for Spring without the starter
  * static void endpoints(DynamicPropertyRegistry registry) {
  *     registry.add("etcd.endpoints", nightjar::connectString);
  * }
@@ -49,6 +51,7 @@ public final class NightjarExtension
     // Guarded by this.
     private Launcher launcher = Launcher.fromSystemProperties();
     private @Nullable Fixture fixture;
+    private final List<Runnable> beforeClose = new ArrayList<>();
 
     /** The number of classes and tests using the fixture. Nested classes and subclasses share a static field. */
     private int users;
@@ -79,10 +82,16 @@ public final class NightjarExtension
         return cluster().connectString();
     }
 
-    /** Called by JUnit. Reads the configuration parameters before any other callback can use the cluster. */
+    /**
+     * Called by JUnit. Reads the configuration parameters before any other callback can use the cluster, and offers the
+     * cluster to the Spring Boot starter.
+     */
     @Override
     public synchronized ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {
         launcher = Launcher.from(context::getConfigurationParameter);
+        if (context.getTestMethod().isEmpty()) {
+            Cleanup.register(context, ClassCluster.publish(context.getRequiredTestClass(), this::classCluster));
+        }
         return ConditionEvaluationResult.enabled("Nightjar disables no test");
     }
 
@@ -136,9 +145,36 @@ public final class NightjarExtension
         return fixture();
     }
 
-    private synchronized void release() {
+    private ClassCluster classCluster() {
+        return new ClassCluster(spec, cluster().backend(), this::runBeforeClose);
+    }
+
+    private synchronized void runBeforeClose(Runnable action) {
+        if (!shared) {
+            beforeClose.add(action);
+        }
+    }
+
+    private void release() {
+        List<Runnable> actions;
+        synchronized (this) {
+            if (--users > 0) {
+                return;
+            }
+            actions = List.copyOf(beforeClose);
+            beforeClose.clear();
+        }
+        try {
+            // Without the lock, because a Spring context waits for threads that may ask for the endpoints.
+            actions.forEach(Runnable::run);
+        } finally {
+            closeIfUnused();
+        }
+    }
+
+    private synchronized void closeIfUnused() {
         Fixture unused = fixture;
-        if (--users == 0 && unused != null) {
+        if (users == 0 && unused != null) {
             fixture = null;
             unused.release();
         }

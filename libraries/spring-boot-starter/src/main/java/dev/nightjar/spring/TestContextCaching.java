@@ -6,7 +6,6 @@ package dev.nightjar.spring;
 
 import dev.nightjar.junit.internal.ClassCluster;
 import java.util.List;
-import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.test.annotation.DirtiesContext;
@@ -17,34 +16,57 @@ import org.springframework.test.context.MergedContextConfiguration;
 import org.springframework.test.context.TestContext;
 import org.springframework.test.context.TestExecutionListener;
 
-/** Lets test classes share a Spring context only if they share a cluster, and closes the context before the cluster. */
+/**
+ * Lets test classes share a Spring context only if they share a cluster, and closes the context before the cluster. Fails
+ * a context that would use another cluster than its test.
+ */
 final class TestContextCaching implements ContextCustomizerFactory, TestExecutionListener {
     /** Customizers are part of the key of Spring's context cache. */
-    private record CacheKey(Object cluster) implements ContextCustomizer {
+    private record Customizer(TestCluster cluster) implements ContextCustomizer {
         @Override
         public void customizeContext(ConfigurableApplicationContext context, MergedContextConfiguration config) {
-            // This is too late for the configuration import, so TestClusterProperties sets the properties.
+            // For a context without a SpringApplication. This is too late for the configuration import of any other.
+            TestClusterProperties.Source.add(cluster, context.getEnvironment());
+            if (cluster instanceof TestCluster.Unwired unwired) {
+                // Runs after the dynamic properties are added, and before beans are created.
+                context.addBeanFactoryPostProcessor(beans -> {
+                    if (beans.getBeanNamesForType(NightjarProperties.class, true, false).length > 0) {
+                        unwired.requireEndpoints(context.getEnvironment());
+                    }
+                });
+            }
+        }
+
+        private Object key() {
+            return cluster instanceof TestCluster.Wired wired ? wired.cluster().backend() : cluster;
+        }
+
+        @Override
+        public boolean equals(@Nullable Object other) {
+            return other instanceof Customizer that && key().equals(that.key());
+        }
+
+        @Override
+        public int hashCode() {
+            return key().hashCode();
         }
     }
 
     @Override
     public @Nullable ContextCustomizer createContextCustomizer(
             Class<?> testClass, List<ContextConfigurationAttributes> attributes) {
-        Optional<ClassCluster> cluster = cluster(testClass);
-        return cluster.isPresent() ? new CacheKey(cluster.get().backend()) : null;
+        return TestClusterProperties.EXTENSION_PRESENT
+                ? TestCluster.of(testClass).map(Customizer::new).orElse(null)
+                : null;
     }
 
     @Override
     public void beforeTestClass(TestContext test) {
-        Optional<ClassCluster> cluster = cluster(test.getTestClass());
-        if (cluster.isPresent()) {
-            cluster.get()
-                    .beforeClose()
-                    .accept(() -> test.markApplicationContextDirty(DirtiesContext.HierarchyMode.EXHAUSTIVE));
+        if (TestClusterProperties.EXTENSION_PRESENT) {
+            for (ClassCluster cluster : ClassCluster.of(test.getTestClass())) {
+                cluster.beforeClose()
+                        .accept(() -> test.markApplicationContextDirty(DirtiesContext.HierarchyMode.EXHAUSTIVE));
+            }
         }
-    }
-
-    private static Optional<ClassCluster> cluster(Class<?> testClass) {
-        return TestClusterProperties.EXTENSION_PRESENT ? ClassCluster.of(testClass) : Optional.empty();
     }
 }

@@ -4,9 +4,9 @@
  */
 package dev.nightjar.junit.internal;
 
+import java.util.List;
 import java.util.Map;
-import java.util.Optional;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
@@ -17,16 +17,20 @@ import java.util.function.Supplier;
  * @param beforeClose registers an action to run before the cluster is closed, which a shared cluster never is
  */
 public record ClassCluster(ClusterSpec spec, LazyBackend backend, Consumer<Runnable> beforeClose) {
-    private static final Map<Class<?>, Supplier<ClassCluster>> RUNNING = new ConcurrentHashMap<>();
+    private static final List<Map.Entry<Class<?>, Supplier<ClassCluster>>> RUNNING = new CopyOnWriteArrayList<>();
 
-    /** Makes the cluster of a class available until the returned action runs. */
+    /** Makes a cluster of a class available until the returned action runs. */
     public static Runnable publish(Class<?> testClass, Supplier<ClassCluster> cluster) {
-        RUNNING.put(testClass, cluster);
-        return () -> RUNNING.remove(testClass, cluster);
+        Map.Entry<Class<?>, Supplier<ClassCluster>> entry = Map.entry(testClass, cluster);
+        RUNNING.add(entry);
+        return () -> RUNNING.remove(entry);
     }
 
-    /** Returns the cluster of a class, unless it is not running or has no {@code @NightjarTest}. */
-    public static Optional<ClassCluster> of(Class<?> testClass) {
-        return Optional.ofNullable(RUNNING.get(testClass)).map(Supplier::get);
+    /** Returns the clusters of a running class: that of its {@code @NightjarTest}, and those of static extensions. */
+    public static List<ClassCluster> of(Class<?> testClass) {
+        return RUNNING.stream()
+                .filter(entry -> entry.getKey() == testClass)
+                .map(entry -> entry.getValue().get())
+                .toList();
     }
 }
