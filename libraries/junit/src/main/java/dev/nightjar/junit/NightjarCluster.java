@@ -166,9 +166,12 @@ public final class NightjarCluster implements AutoCloseable {
      *
      * <p>If the member list has changed, the members restart with new data, at the same endpoints and with their first
      * IDs. Clients then have to reconnect, and find all earlier revisions compacted.
+     *
+     * <p>If the Spring Boot starter has connected a test's application to this cluster, its live refresh has applied the
+     * seed when this method returns.
      */
     public void reset() {
-        backend.get().reset();
+        backend.reset();
     }
 
     // Members

@@ -11,6 +11,7 @@ import dev.nightjar.NightjarException;
 import dev.nightjar.Store;
 import dev.nightjar.Subscription;
 import dev.nightjar.client.NightjarClient;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
@@ -42,6 +43,9 @@ final class ConfigRefresher implements LocalCache.Listener {
     /** Limits the wait for a refresh that cannot end, as when a listener has called {@code System.exit}. */
     private static final long STOP_TIMEOUT_SECONDS = 10;
 
+    /** Lets the client reconnect after a reset has restarted members, however short the request timeout is. */
+    private static final Duration RESET_TIMEOUT = Duration.ofMinutes(1);
+
     private final ConfigurableApplicationContext context;
     private final RefreshScope scope;
     private final Supplier<NightjarClient> connector;
@@ -52,8 +56,11 @@ final class ConfigRefresher implements LocalCache.Listener {
     private volatile @Nullable NightjarClient client;
     private volatile boolean stopped;
 
-    /** Held for a whole refresh, which runs the application's code. */
+    /** Held for a whole refresh, which runs the application's code, and for the reset of a test cluster. */
     private final Lock refreshLock = new ReentrantLock();
+
+    /** Snapshots before this revision are from before or during the last reset. Guarded by {@link #refreshLock}. */
+    private long resetRevision;
 
     /** @param environmentLock the monitor that Spring Cloud holds while it replaces property sources */
     ConfigRefresher(
@@ -99,13 +106,38 @@ final class ConfigRefresher implements LocalCache.Listener {
         }
     }
 
+    /** Runs the reset of a test cluster, and applies its result before returning. Skips the states in between. */
+    void refreshAfter(Runnable reset) {
+        refreshLock.lock();
+        try {
+            reset.run();
+            if (client != null && !stopped) {
+                // The subscribed cache may still be waiting to reconnect.
+                try (LocalCache loaded = load(store().withTimeout(RESET_TIMEOUT))) {
+                    LocalCache.Snapshot snapshot = loaded.snapshot();
+                    resetRevision = snapshot.revision();
+                    apply(snapshot);
+                }
+            }
+        } finally {
+            refreshLock.unlock();
+        }
+    }
+
+    private Store store() {
+        return Objects.requireNonNull(client).store();
+    }
+
     private void subscribe() {
-        Store store = Objects.requireNonNull(client).store();
+        load(store()).addListener(this);
+    }
+
+    private LocalCache load(Store store) {
         List<KeyRange> ranges = locations.stream()
                 .filter(location -> location.hasRange(format) && !location.isDenied(store, format))
                 .map(location -> location.range(format))
                 .toList();
-        store.cache(Subscription.of(ranges)).addListener(this);
+        return store.cache(Subscription.of(ranges));
     }
 
     /** The cache has failed, for example because a permission was revoked, which may be granted again. */
@@ -119,7 +151,7 @@ final class ConfigRefresher implements LocalCache.Listener {
         Thread.currentThread().setContextClassLoader(context.getClassLoader());
         refreshLock.lock();
         try {
-            if (!stopped) {
+            if (!stopped && snapshot.revision() >= resetRevision) {
                 apply(snapshot);
             }
         } finally {

@@ -27,7 +27,10 @@ final class TestContextCaching implements ContextCustomizerFactory, TestExecutio
         public void customizeContext(ConfigurableApplicationContext context, MergedContextConfiguration config) {
             // For a context without a SpringApplication. This is too late for the configuration import of any other.
             TestClusterProperties.Source.add(cluster, context.getEnvironment());
-            if (cluster instanceof TestCluster.Unwired unwired) {
+            if (cluster instanceof TestCluster.Wired wired) {
+                context.addApplicationListener(
+                        new TestClusterResets(context, wired.cluster().backend()));
+            } else if (cluster instanceof TestCluster.Unwired unwired) {
                 // Runs after the dynamic properties are added, and before beans are created.
                 context.addBeanFactoryPostProcessor(beans -> {
                     if (beans.getBeanNamesForType(NightjarProperties.class, true, false).length > 0) {

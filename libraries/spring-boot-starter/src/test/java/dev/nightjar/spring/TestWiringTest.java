@@ -12,16 +12,21 @@ import dev.nightjar.junit.NightjarExtension;
 import dev.nightjar.junit.NightjarTest;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.assertj.core.api.InstanceOfAssertFactories;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.RepeatedTest;
+import org.junit.jupiter.api.RepetitionInfo;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -32,6 +37,8 @@ import org.junit.platform.testkit.engine.EngineExecutionResults;
 import org.junit.platform.testkit.engine.EngineTestKit;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.test.context.DynamicPropertyRegistry;
@@ -123,6 +130,14 @@ class TestWiringTest {
     @Test
     void a_test_can_choose_among_its_clusters() {
         assertPass(Chosen.class);
+    }
+
+    @Test
+    @ExtendWith(OutputCaptureExtension.class)
+    void each_test_starts_with_the_seed_after_a_reset(CapturedOutput log) {
+        assertPass(Resetting.class);
+
+        assertThat(log.getAll()).doesNotContain(" ERROR ");
     }
 
     abstract static class Sample {
@@ -256,4 +271,29 @@ class TestWiringTest {
 
     @SpringBootTest("spring.config.import=optional:nightjar:app/")
     static class ImportBeforeDynamicProperty extends Chosen {}
+
+    @SpringBootTest({IMPORT, "nightjar.discovery.port=8080"})
+    @NightjarTest(seed = "app/min=1", resetBeforeEach = true)
+    static class Resetting {
+        @RepeatedTest(30)
+        void sees_the_seed(
+                @Autowired ConfigurableApplicationContext context, NightjarCluster cluster, RepetitionInfo info) {
+            Supplier<?> limits = context.getBean("limits", Supplier.class);
+            List<Set<String>> changes = context.getBean(Application.class).changes;
+            assertThat(limits.get()).isEqualTo("1..0");
+            assertThat(changes).as("refreshes for the unchanged key").noneMatch(names -> names.contains("min"));
+            CONTEXTS.put(getClass(), context);
+
+            int repetition = info.getCurrentRepetition();
+            if (repetition > 20) {
+                cluster.put("app/max", "9");
+            }
+            if (repetition > 25) {
+                Application.eventually().until(() -> limits.get().equals("1..9"));
+            }
+            if (repetition == 28) {
+                cluster.member(0).kill();
+            }
+        }
+    }
 }
