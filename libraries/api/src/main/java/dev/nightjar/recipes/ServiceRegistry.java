@@ -13,25 +13,20 @@ import dev.nightjar.OutcomeUnknownException;
 import dev.nightjar.Store;
 import dev.nightjar.UnavailableException;
 import dev.nightjar.WatchListener;
-import java.net.URI;
-import java.net.URLDecoder;
-import java.net.URLEncoder;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Collection;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Registers and finds the live instances of services. Thread-safe.
  *
- * <p>An instance is stored at {@code <prefix><service>/<id>}. The value is its URI, followed by a form-encoded line
- * {@code name=value} for each metadata entry. Malformed entries are ignored.
+ * <p>An instance is stored at {@code <prefix><service>/<id>}, in the JSON format of etcd's Go package
+ * {@code naming/endpoints}, whose target is {@code <prefix><service>}. An endpoint that Go has registered has the URI
+ * {@code http://<Addr>}. Entries that are malformed or have no host, such as Unix sockets, are logged and skipped.
  *
  * <p><b>Suspended connection.</b> Instances stay registered, observers keep their last list, and the methods of this
  * class throw {@link UnavailableException} after the request timeout.
@@ -46,6 +41,7 @@ public final class ServiceRegistry {
 
     private final Store store;
     private final Duration ttl;
+    private final AtomicBoolean warned = new AtomicBoolean();
 
     /** Creates a handle with {@link #DEFAULT_PREFIX} and {@link Session#DEFAULT_TTL}. */
     public ServiceRegistry(Store store) {
@@ -55,12 +51,12 @@ public final class ServiceRegistry {
     /**
      * Creates a handle, without a request.
      *
-     * @param prefix the prefix of the keys; a final slash is added if it is missing
+     * @param prefix the prefix of the keys; unless it is empty, a final slash is added if it is missing
      * @param ttl how long a crashed instance stays registered
      * @throws IllegalArgumentException unless {@code ttl} is positive
      */
     public ServiceRegistry(Store store, String prefix, Duration ttl) {
-        this.store = store.withNamespace(prefix.endsWith("/") ? prefix : prefix + "/");
+        this.store = prefix.isEmpty() ? store : store.withNamespace(prefix.endsWith("/") ? prefix : prefix + "/");
         this.ttl = SessionLoop.checkTtl(ttl);
     }
 
@@ -74,7 +70,7 @@ public final class ServiceRegistry {
      * @return a handle that deregisters the instance, and waits up to ten seconds for that
      */
     public WatchListener.Registration register(ServiceInstance instance) {
-        Op.Put put = Op.put(instance.service() + "/" + instance.id(), encode(instance));
+        Op.Put put = Op.put(EndpointCodec.key(instance), EndpointCodec.value(instance));
         Session first = Session.open(store, ttl);
         try {
             try {
@@ -136,7 +132,7 @@ public final class ServiceRegistry {
      * @return a handle that stops observing
      */
     public WatchListener.Registration observe(String service, Observer<List<ServiceInstance>> observer) {
-        return RangeView.observe(store, KeyRange.prefix(service + "/"), ServiceRegistry::decodeAll, observer);
+        return RangeView.observe(store, KeyRange.prefix(service + "/"), this::decodeAll, observer);
     }
 
     /**
@@ -145,45 +141,27 @@ public final class ServiceRegistry {
      * @return a handle that stops observing
      */
     public WatchListener.Registration observe(Observer<List<ServiceInstance>> observer) {
-        return RangeView.observe(store, KeyRange.all(), ServiceRegistry::decodeAll, observer);
+        return RangeView.observe(store, KeyRange.all(), this::decodeAll, observer);
     }
 
-    private static String encode(ServiceInstance instance) {
-        StringBuilder text = new StringBuilder(instance.uri().toString());
-        new TreeMap<>(instance.metadata())
-                .forEach((name, value) -> text.append('\n')
-                        .append(URLEncoder.encode(name, StandardCharsets.UTF_8))
-                        .append('=')
-                        .append(URLEncoder.encode(value, StandardCharsets.UTF_8)));
-        return text.toString();
-    }
-
-    private static List<ServiceInstance> decodeAll(Collection<KeyValue> entries) {
+    private List<ServiceInstance> decodeAll(Collection<KeyValue> entries) {
         return entries.stream().flatMap(entry -> decode(entry).stream()).toList();
     }
 
-    private static Optional<ServiceInstance> decode(KeyValue entry) {
+    private Optional<ServiceInstance> decode(KeyValue entry) {
         try {
-            String[] key = splitPair(entry.key().toString(), "/");
-            String[] lines = entry.value().toString().strip().split("\n", -1);
-            Map<String, String> metadata = new HashMap<>();
-            for (int i = 1; i < lines.length; i++) {
-                String[] pair = splitPair(lines[i], "=");
-                metadata.put(
-                        URLDecoder.decode(pair[0], StandardCharsets.UTF_8),
-                        URLDecoder.decode(pair[1], StandardCharsets.UTF_8));
-            }
-            return Optional.of(new ServiceInstance(key[0], key[1], URI.create(lines[0]), metadata));
+            return Optional.of(
+                    EndpointCodec.decode(entry.key().toString(), entry.value().toString()));
         } catch (IllegalArgumentException e) {
-            LOG.debug("\"{}\" is not a service instance", entry.key(), e);
+            // The exception is not logged, because it can quote the value, which may be another application's secret.
+            if (warned.getAndSet(true)) {
+                LOG.debug("skipping \"{}\", which is not an endpoint with a valid host", entry.key());
+            } else {
+                LOG.warn(
+                        "skipping \"{}\", which is not an endpoint with a valid host; others are logged at DEBUG",
+                        entry.key());
+            }
             return Optional.empty();
         }
-    }
-
-    private static String[] splitPair(String text, String separator) {
-        if (!text.contains(separator)) {
-            throw new IllegalArgumentException("\"" + separator + "\" is missing");
-        }
-        return text.split(separator, 2);
     }
 }

@@ -203,6 +203,18 @@ class AutoConfigurationTest {
     }
 
     @Test
+    void finds_an_endpoint_in_the_format_of_etcds_go_client(NightjarCluster cluster) {
+        cluster.put("/services/orders/1", "{\"Op\":0,\"Addr\":\"[::1]:8080\",\"Metadata\":{\"weight\":2}}");
+        try (var context = Application.run(cluster)) {
+            var instances = context.getBean(DiscoveryClient.class).getInstances("orders");
+            assertThat(instances).singleElement().satisfies(instance -> {
+                assertThat(instance.getUri()).hasToString("http://[::1]:8080");
+                assertThat(instance.getMetadata()).isEqualTo(Map.of("weight", "2"));
+            });
+        }
+    }
+
+    @Test
     @NightjarTest(users = @NightjarTest.User(name = "app", password = "app", prefixes = "/services/orders/"))
     void user_with_access_to_one_service_finds_it(NightjarCluster cluster) {
         cluster.put("/services/orders/1", "http://10.0.0.7:80");
