@@ -12,9 +12,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.ServiceLoader;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An etcd-compatible server that runs in this JVM, alone or as a member of a cluster. Needs Java 25. Thread-safe.
@@ -25,6 +27,8 @@ import java.util.stream.Collectors;
  *     List<URI> endpoints = server.endpoints(); // for any etcd client
  * }
  * }</pre>
+ *
+ * <p>With {@link Builder#members}, the instances of a service form a cluster by themselves.
  *
  * <p>Several servers can run in one JVM. Their threads are daemon threads.
  */
@@ -52,7 +56,17 @@ public interface Nightjar extends AutoCloseable {
      */
     Store store(String user, String password);
 
-    /** Returns the id of this member, as in {@link Member#id}. */
+    /**
+     * Returns why the store cannot serve requests now, such as a missing quorum, or an empty optional if no reason is
+     * known. Does not block, and notices a lost quorum only after a few seconds.
+     */
+    Optional<String> unavailableReason();
+
+    /**
+     * Returns the id of this member, as in {@link Member#id}.
+     *
+     * @throws UnavailableException with {@link Builder#members}, while no member runs in this JVM
+     */
     String memberId();
 
     /**
@@ -88,7 +102,8 @@ public interface Nightjar extends AutoCloseable {
 
     /**
      * Returns a stage that completes when the server has stopped: normally after {@link #close}, or exceptionally with
-     * a {@link NightjarException} after a disk error or removal from the cluster.
+     * a {@link NightjarException} after a disk error or removal from the cluster. With {@link Builder#members}, it
+     * completes exceptionally only when the member cannot be started again; the process should then be restarted.
      */
     CompletionStage<Void> stopped();
 
@@ -112,6 +127,9 @@ public interface Nightjar extends AutoCloseable {
         private Duration requestTimeout = Duration.ofSeconds(30);
         private Duration startTimeout = Duration.ofMinutes(2);
         private boolean secure;
+        private @Nullable List<String> members;
+        private String self = "";
+        private boolean plaintextAllowed;
 
         private Builder() {}
 
@@ -123,6 +141,61 @@ public interface Nightjar extends AutoCloseable {
         /** Keeps the data in a directory, which is created if needed. Without this, the data is deleted on close. */
         public Builder dataDirectory(Path directory) {
             return flag("data-dir", directory.toString());
+        }
+
+        /**
+         * Makes this one instance of a service whose instances form a cluster. Give all of them the same list, and each
+         * its own {@link #dataDirectory}.
+         *
+         * <ul>
+         *   <li>An instance runs the member whose entry has its host name or one of its addresses; see also
+         *       {@link #self}. An instance that is not listed, or whose member is removed, is a client of the others.
+         *   <li>{@link #start} does not wait for a quorum. Calls of the store do, up to the {@link #requestTimeout}.
+         *   <li>A member with an empty directory replaces its earlier self. A member that fails is started again, and
+         *       watches and caches then resume.
+         *   <li>The defaults are ten minutes of {@linkplain #historyRetention history} and a
+         *       {@linkplain #memoryBudgetBytes memory budget} of 64 MiB.
+         *   <li>A member serves the instances that are not listed on the port below its peer port, unless
+         *       {@link #withoutClientPort} is called.
+         *   <li>An address other than loopback needs {@link #peerTls} or {@link #allowPlaintext}.
+         * </ul>
+         *
+         * @param addresses {@code host} or {@code host:port} of each member, with 2380 as the default peer port. An
+         *     empty list gives a single member without any port, for which {@link #start} does wait
+         */
+        public Builder members(List<String> addresses) {
+            members = List.copyOf(addresses);
+            return this;
+        }
+
+        /**
+         * Sets the address of this instance, in the form of an entry of {@link #members}. Needed only if several
+         * members share a host, or if the entry names a forwarded address.
+         */
+        public Builder self(String address) {
+            self = Objects.requireNonNull(address, "address");
+            return this;
+        }
+
+        /**
+         * Uses mutual TLS between the members. With {@link #members}, it also applies to the client port. The PEM files
+         * may be replaced while the server runs.
+         *
+         * @param certificate the chain of a certificate for this host, valid for both servers and clients
+         * @param key its unencrypted private key
+         * @param trusted the authorities of the other instances; any holder of their certificates can change all data
+         */
+        public Builder peerTls(Path certificate, Path key, Path trusted) {
+            return flag("peer-cert-file", certificate.toString())
+                    .flag("peer-key-file", key.toString())
+                    .flag("peer-trusted-ca-file", trusted.toString())
+                    .flag("peer-client-cert-auth", "true");
+        }
+
+        /** Lets {@link #members} run without TLS beyond loopback. Anyone who reaches the ports can change all data. */
+        public Builder allowPlaintext() {
+            plaintextAllowed = true;
+            return this;
         }
 
         /** Serves clients on a loopback port. The default, 0, selects a free port. */
@@ -249,7 +322,8 @@ public interface Nightjar extends AutoCloseable {
         }
 
         /**
-         * Starts a server and waits until it serves requests.
+         * Starts a server and waits until it serves requests. With {@link #members}, returns as soon as the member has
+         * to wait for the others.
          *
          * @throws StartException for an unknown flag or a bad value, a port or directory that is in use, a timeout, an
          *     interrupt, or a JVM older than Java 25
@@ -267,11 +341,16 @@ public interface Nightjar extends AutoCloseable {
                 String urls = all.getOrDefault("listen-client-urls", "http://127.0.0.1:0");
                 all.put("listen-client-urls", urls.replace("http://", "https://"));
             }
-            return ServiceLoader.load(Provider.class, Nightjar.class.getClassLoader())
+            Provider provider = ServiceLoader.load(Provider.class, Nightjar.class.getClassLoader())
                     .findFirst()
                     .orElseThrow(() -> new StartException(
-                            "An embedded Nightjar needs the dependency dev.nightjar:nightjar-embedded.", null))
-                    .start(all, startTimeout, requestTimeout);
+                            "An embedded Nightjar needs the dependency dev.nightjar:nightjar-embedded.", null));
+            if (members != null) {
+                return provider.startInstance(members, self, plaintextAllowed, all, startTimeout, requestTimeout);
+            } else if (!self.isEmpty()) {
+                throw new StartException("self(\"" + self + "\") needs a list of members", null);
+            }
+            return provider.start(all, startTimeout, requestTimeout);
         }
 
         private static String join(URI[] urls) {
@@ -290,5 +369,14 @@ public interface Nightjar extends AutoCloseable {
     interface Provider {
         /** Implements {@link Builder#start}, given the server's flags by name. */
         Nightjar start(Map<String, String> flags, Duration startTimeout, Duration requestTimeout);
+
+        /** Implements {@link Builder#start} after {@link Builder#members}; {@code self} is empty unless it was set. */
+        Nightjar startInstance(
+                List<String> members,
+                String self,
+                boolean plaintextAllowed,
+                Map<String, String> flags,
+                Duration startTimeout,
+                Duration requestTimeout);
     }
 }

@@ -38,9 +38,11 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -79,11 +81,25 @@ public final class EmbeddedServer implements Nightjar {
     public static final class Starter implements Nightjar.Provider {
         @Override
         public Nightjar start(Map<String, String> flags, Duration startTimeout, Duration requestTimeout) {
-            return EmbeddedServer.start(flags, startTimeout, requestTimeout);
+            return EmbeddedServer.start(flags, startTimeout, requestTimeout, reason -> {});
+        }
+
+        @Override
+        public Nightjar startInstance(
+                List<String> members,
+                String self,
+                boolean plaintextAllowed,
+                Map<String, String> flags,
+                Duration startTimeout,
+                Duration requestTimeout) {
+            var config = new InstanceConfig(MemberList.parse(members), self, plaintextAllowed, flags);
+            return ClusterInstance.start(config, startTimeout, requestTimeout);
         }
     }
 
-    private static Nightjar start(Map<String, String> flags, Duration startTimeout, Duration requestTimeout) {
+    /** @param onWait receives the reason each time that the startup has to wait for other members */
+    static EmbeddedServer start(
+            Map<String, String> flags, Duration startTimeout, Duration requestTimeout, Consumer<String> onWait) {
         Path temporary = null;
         try {
             Map<String, String> all = new HashMap<>(flags);
@@ -92,7 +108,7 @@ public final class EmbeddedServer implements Nightjar {
                 all.put(DATA_DIR, temporary.toString());
             }
             ServerConfig config = Defaults.apply(all);
-            NightjarServer server = NightjarServer.start(config, startTimeout);
+            NightjarServer server = NightjarServer.start(config, startTimeout, onWait);
             EmbeddedServer embedded;
             try {
                 embedded = new EmbeddedServer(server, config, temporary != null, requestTimeout);
@@ -130,6 +146,23 @@ public final class EmbeddedServer implements Nightjar {
         } else {
             LOG.error("Nightjar member {} has failed and stops", memberId(), cause);
         }
+    }
+
+    NightjarServer server() {
+        return server;
+    }
+
+    @Override
+    public Optional<String> unavailableReason() {
+        Throwable failure = server.failure();
+        if (failure != null) {
+            return Optional.of("this member has failed: " + failure);
+        } else if (closedByHost) {
+            return Optional.of(Errors.text(Errors.SERVER_STOPPED));
+        }
+        return server.hasLeader()
+                ? Optional.empty()
+                : Optional.of("this member has no leader; a majority of the members must be running and reachable");
     }
 
     @Override
@@ -209,6 +242,10 @@ public final class EmbeddedServer implements Nightjar {
 
     @Override
     public void removeMember(String id) {
+        removeMember(rpc, id);
+    }
+
+    static void removeMember(Rpc rpc, String id) {
         long number;
         try {
             number = Long.parseUnsignedLong(id, 16);

@@ -6,8 +6,6 @@ package dev.nightjar.spring;
 
 import dev.nightjar.AsyncStore;
 import dev.nightjar.Store;
-import dev.nightjar.client.ConnectionState;
-import dev.nightjar.client.NightjarClient;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
@@ -22,30 +20,30 @@ import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aop.framework.ProxyFactory;
 
-/** Reports the connection state of a client, and times the requests of its store. Thread-safe. */
+/** Reports the state of a connection, and times the requests of its store. Thread-safe. */
 final class ClientMetrics implements MeterBinder {
     /** These methods send no request, or their work continues after they return. */
     private static final Set<String> UNTIMED = Set.of("isClosed", "watch", "subscribe", "cache", "scan");
 
-    private final NightjarClient client;
+    private final Connection connection;
 
     /** Lets the store exist before the application's registry, whose other binders may depend on the store. */
     private final CompositeMeterRegistry registries = new CompositeMeterRegistry();
 
-    ClientMetrics(NightjarClient client) {
-        this.client = client;
+    ClientMetrics(Connection connection) {
+        this.connection = connection;
     }
 
     @Override
     public void bindTo(MeterRegistry registry) {
-        Gauge.builder("nightjar.client.connected", client, it -> it.state() == ConnectionState.CONNECTED ? 1 : 0)
+        Gauge.builder("nightjar.client.connected", connection, it -> it.isConnected() ? 1 : 0)
                 .description("Whether the client has a member that is in contact with a quorum")
                 .register(registry);
         registries.add(registry);
     }
 
     Store timedStore() {
-        return timed(Store.class, client.store());
+        return timed(Store.class, connection.store());
     }
 
     private <T> T timed(Class<T> type, @Nullable Object target) {

@@ -7,18 +7,20 @@ package dev.nightjar.spring;
 import dev.nightjar.AuthException;
 import dev.nightjar.Bytes;
 import dev.nightjar.KeyValue;
+import dev.nightjar.Nightjar;
 import dev.nightjar.NightjarException;
 import dev.nightjar.Op;
 import dev.nightjar.Result;
 import dev.nightjar.Store;
 import dev.nightjar.UnavailableException;
-import dev.nightjar.client.NightjarClient;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 import org.springframework.boot.autoconfigure.ssl.PropertiesSslBundle;
 import org.springframework.boot.autoconfigure.ssl.SslProperties;
@@ -26,11 +28,15 @@ import org.springframework.boot.context.config.ConfigDataLocation;
 import org.springframework.boot.context.config.ConfigDataLocationNotFoundException;
 import org.springframework.boot.context.config.ConfigDataNotFoundAction;
 import org.springframework.boot.context.event.ApplicationEnvironmentPreparedEvent;
+import org.springframework.boot.context.event.ApplicationFailedEvent;
+import org.springframework.boot.context.event.ApplicationPreparedEvent;
+import org.springframework.boot.context.event.SpringApplicationEvent;
 import org.springframework.boot.context.logging.LoggingApplicationListener;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.ssl.NoSuchSslBundleException;
 import org.springframework.boot.ssl.SslBundle;
 import org.springframework.context.ApplicationListener;
+import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.core.Ordered;
 import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.MapPropertySource;
@@ -42,9 +48,15 @@ import org.springframework.core.env.MapPropertySource;
  * transaction, and it runs before the files of the active profiles, which may set the endpoints. Spring Cloud also
  * runs it again for {@code /actuator/refresh}, where an outage must not remove the properties.
  */
-final class ConfigImporter implements ApplicationListener<ApplicationEnvironmentPreparedEvent>, Ordered {
+final class ConfigImporter implements ApplicationListener<SpringApplicationEvent>, Ordered {
     /** After the configuration files are loaded, and before logging is configured. */
     static final int ORDER = LoggingApplicationListener.DEFAULT_ORDER - 1;
+
+    /** A required import from an embedded cluster has to wait for the other instances to start. */
+    private static final Duration QUORUM_TIMEOUT = Duration.ofMinutes(2);
+
+    /** The member that was started for an import. Each {@code SpringApplication} has its own importer. */
+    private @Nullable Nightjar earlyMember;
 
     @Override
     public int getOrder() {
@@ -52,7 +64,19 @@ final class ConfigImporter implements ApplicationListener<ApplicationEnvironment
     }
 
     @Override
-    public void onApplicationEvent(ApplicationEnvironmentPreparedEvent event) {
+    public void onApplicationEvent(SpringApplicationEvent event) {
+        Nightjar member = earlyMember;
+        if (event instanceof ApplicationEnvironmentPreparedEvent prepared) {
+            load(prepared);
+        } else if (member != null && event instanceof ApplicationPreparedEvent prepared) {
+            ((GenericApplicationContext) prepared.getApplicationContext())
+                    .registerBean(NightjarEmbeddedAutoConfiguration.INSTANCE_BEAN, Nightjar.class, () -> member);
+        } else if (member != null && event instanceof ApplicationFailedEvent) {
+            member.close(); // the context may not have created the bean
+        }
+    }
+
+    private void load(ApplicationEnvironmentPreparedEvent event) {
         ConfigurableEnvironment environment = event.getEnvironment();
         List<ConfigLocation> locations = ConfigLocation.allOf(environment);
         if (locations.isEmpty()) {
@@ -63,10 +87,14 @@ final class ConfigImporter implements ApplicationListener<ApplicationEnvironment
         ConfigFormat format = ConfigFormat.of(environment);
         locations.forEach(location -> location.checkPrefix(format, binder));
         Collection<KeyValue> entries = List.of();
-        try (NightjarClient client = properties.connect(name -> bundle(binder, name))) {
+        boolean required = locations.stream().anyMatch(ConfigLocation::isRequired);
+        boolean embedded = NightjarEmbeddedProperties.isActive(binder);
+        try (Connection connection = embedded
+                ? startMember(binder, properties)
+                : new Connection.Remote(properties.connect(name -> bundle(binder, name)))) {
             entries = readPermitted(
                     event,
-                    client.store(),
+                    embedded && required ? connection.store().withTimeout(QUORUM_TIMEOUT) : connection.store(),
                     locations.stream()
                             .filter(location -> location.hasRange(format))
                             .toList(),
@@ -76,10 +104,15 @@ final class ConfigImporter implements ApplicationListener<ApplicationEnvironment
                     .map(ConfigLocation::declaration)
                     .distinct()
                     .toList();
-            String message = "cannot import " + imports + " from nightjar.endpoints " + properties.endpoints() + ": "
+            String message = "cannot import " + imports + " from "
+                    + (embedded ? "the embedded cluster" : "nightjar.endpoints " + properties.endpoints()) + ": "
                     + e.getMessage();
-            if (!(e instanceof UnavailableException) || locations.stream().anyMatch(ConfigLocation::isRequired)) {
+            if (!(e instanceof UnavailableException)) {
                 throw new IllegalStateException(message, e);
+            } else if (required) {
+                throw new IllegalStateException(
+                        embedded ? message + ". Start the instances together, or make the import optional:" : message,
+                        e);
             }
             warn(event, message);
         }
@@ -95,6 +128,14 @@ final class ConfigImporter implements ApplicationListener<ApplicationEnvironment
             config.documentsOf(location).forEach(source -> warnOfIgnored(event, source));
         }
         config.applyTo(environment);
+    }
+
+    /** Starts the embedded member before there is a context. It becomes a bean later. */
+    private Connection startMember(Binder binder, NightjarProperties properties) {
+        Nightjar instance = binder.bindOrCreate(NightjarEmbeddedProperties.PREFIX, NightjarEmbeddedProperties.class)
+                .start(properties, name -> bundle(binder, name));
+        earlyMember = instance;
+        return Connection.Embedded.of(instance, properties);
     }
 
     private static void failUnlessIgnored(ConfigLocation missing, Binder binder) {

@@ -10,7 +10,6 @@ import dev.nightjar.LocalCache;
 import dev.nightjar.NightjarException;
 import dev.nightjar.Store;
 import dev.nightjar.Subscription;
-import dev.nightjar.client.NightjarClient;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -34,7 +33,7 @@ import org.springframework.core.env.MutablePropertySources;
  * Keeps the imported properties current, and refreshes the application when they change. Thread-safe.
  *
  * <p>Each snapshot of one cache over all imports is compared with the environment. That covers changes during startup,
- * outages and compaction alike, and a refresh needs no request that could fail. The refresher has its own client,
+ * outages and compaction alike, and a refresh needs no request that could fail. The refresher has its own connection,
  * because the application's beans may use another cluster or namespace than the import.
  */
 final class ConfigRefresher implements LocalCache.Listener {
@@ -48,12 +47,12 @@ final class ConfigRefresher implements LocalCache.Listener {
 
     private final ConfigurableApplicationContext context;
     private final RefreshScope scope;
-    private final Supplier<NightjarClient> connector;
+    private final Supplier<Connection> connector;
     private final Object environmentLock;
     private final List<ConfigLocation> locations;
     private final ConfigFormat format;
     private final RetryingExecutor subscriber = new RetryingExecutor("follow the imported configuration");
-    private volatile @Nullable NightjarClient client;
+    private volatile @Nullable Connection connection;
     private volatile boolean stopped;
 
     /** Held for a whole refresh, which runs the application's code, and for the reset of a test cluster. */
@@ -67,7 +66,7 @@ final class ConfigRefresher implements LocalCache.Listener {
             ConfigurableApplicationContext context,
             RefreshScope scope,
             Object environmentLock,
-            Supplier<NightjarClient> connector) {
+            Supplier<Connection> connector) {
         this.context = context;
         this.scope = scope;
         this.environmentLock = environmentLock;
@@ -79,14 +78,14 @@ final class ConfigRefresher implements LocalCache.Listener {
     @EventListener
     void start(ApplicationStartedEvent event) {
         if (context.equals(event.getApplicationContext()) && !locations.isEmpty()) {
-            client = connector.get();
+            connection = connector.get();
             subscriber.execute(this::subscribe);
         }
     }
 
     @EventListener
     void stop(ContextClosedEvent event) {
-        NightjarClient started = client;
+        Connection started = connection;
         if (context.equals(event.getApplicationContext()) && started != null) {
             subscriber.close();
             awaitLastRefresh();
@@ -111,7 +110,7 @@ final class ConfigRefresher implements LocalCache.Listener {
         refreshLock.lock();
         try {
             reset.run();
-            if (client != null && !stopped) {
+            if (connection != null && !stopped) {
                 // The subscribed cache may still be waiting to reconnect.
                 try (LocalCache loaded = load(store().withTimeout(RESET_TIMEOUT))) {
                     LocalCache.Snapshot snapshot = loaded.snapshot();
@@ -125,7 +124,7 @@ final class ConfigRefresher implements LocalCache.Listener {
     }
 
     private Store store() {
-        return Objects.requireNonNull(client).store();
+        return Objects.requireNonNull(connection).store();
     }
 
     private void subscribe() {

@@ -7,6 +7,7 @@ package dev.nightjar.spring;
 import dev.nightjar.NightjarException;
 import dev.nightjar.Store;
 import dev.nightjar.client.NightjarClient;
+import dev.nightjar.recipes.LeaderElection;
 import dev.nightjar.recipes.SessionSupplier;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.Map;
@@ -44,15 +45,32 @@ public final class NightjarAutoConfiguration {
     NightjarAutoConfiguration() {}
 
     @Bean
-    @ConditionalOnMissingBean
+    @ConditionalOnMissingBean({NightjarClient.class, Connection.class})
     NightjarClient nightjarClient(NightjarProperties properties, ObjectProvider<SslBundles> bundles) {
         return connect(properties, bundles);
     }
 
+    /** Lazy, because an application may have several clients, and then defines the beans that need one. */
+    @Bean(destroyMethod = "")
+    @Lazy
+    @ConditionalOnMissingBean
+    Connection nightjarConnection(NightjarClient client) {
+        return new Connection.Remote(client);
+    }
+
     @Bean
     @ConditionalOnMissingBean
-    Store nightjarStore(NightjarClient client) {
-        return client.store();
+    Store nightjarStore(Connection connection) {
+        return connection.store();
+    }
+
+    @Bean
+    @ConditionalOnProperty("nightjar.election.name")
+    ElectionCandidate nightjarElectionCandidate(
+            Store store, NightjarProperties properties, ConfigurableApplicationContext context) {
+        String name = context.getEnvironment().getRequiredProperty("nightjar.election.name");
+        return new ElectionCandidate(
+                new LeaderElection(store, name, properties.locks().ttl()), context);
     }
 
     @Bean
@@ -68,19 +86,18 @@ public final class NightjarAutoConfiguration {
     }
 
     /** Returns a check that gives details, with an error if it fails. It waits only for the first connection. */
-    private static Supplier<Map<String, String>> healthCheck(NightjarClient client, NightjarProperties properties) {
+    private static Supplier<Map<String, String>> healthCheck(Connection connection, NightjarProperties properties) {
         long start = System.nanoTime();
         return () -> {
             try {
-                client.awaitConnected(properties.failoverTimeout().minusNanos(System.nanoTime() - start));
+                Map<String, String> details =
+                        connection.check(properties.failoverTimeout().minusNanos(System.nanoTime() - start));
                 // Looking up an absent lease needs a valid login, but no permission.
-                client.store().withTimeout(properties.failoverTimeout()).lease(0);
+                connection.store().withTimeout(properties.failoverTimeout()).lease(0);
+                return details;
             } catch (NightjarException e) { // Spring would log a stack trace for each probe
                 return Map.of("error", e.toString());
             }
-            return client.endpoint()
-                    .map(uri -> Map.of("endpoint", uri.toString()))
-                    .orElse(Map.of());
         };
     }
 
@@ -91,8 +108,8 @@ public final class NightjarAutoConfiguration {
         @Bean
         @ConditionalOnMissingBean(name = "nightjarHealthIndicator")
         org.springframework.boot.actuate.health.HealthIndicator nightjarHealthIndicator(
-                NightjarClient client, NightjarProperties properties) {
-            var check = healthCheck(client, properties);
+                Connection connection, NightjarProperties properties) {
+            var check = healthCheck(connection, properties);
             return new org.springframework.boot.actuate.health.AbstractHealthIndicator() {
                 @Override
                 protected void doHealthCheck(org.springframework.boot.actuate.health.Health.Builder health) {
@@ -109,8 +126,8 @@ public final class NightjarAutoConfiguration {
     static class Boot4Health {
         @Bean
         @ConditionalOnMissingBean(name = "nightjarHealthIndicator")
-        HealthIndicator nightjarHealthIndicator(NightjarClient client, NightjarProperties properties) {
-            var check = healthCheck(client, properties);
+        HealthIndicator nightjarHealthIndicator(Connection connection, NightjarProperties properties) {
+            var check = healthCheck(connection, properties);
             return new AbstractHealthIndicator() {
                 @Override
                 protected void doHealthCheck(Health.Builder health) {
@@ -125,8 +142,8 @@ public final class NightjarAutoConfiguration {
     @ConditionalOnClass(MeterBinder.class)
     static class Metrics {
         @Bean
-        ClientMetrics nightjarMetrics(NightjarClient client) {
-            return new ClientMetrics(client);
+        ClientMetrics nightjarMetrics(Connection connection) {
+            return new ClientMetrics(connection);
         }
 
         /** Replaces the plain store, because Spring processes nested configurations first. */
@@ -170,9 +187,15 @@ public final class NightjarAutoConfiguration {
                 RefreshScope scope,
                 ObjectProvider<ContextRefresher> actuator,
                 NightjarProperties properties,
+                ObjectProvider<Connection.Embedded> embedded,
                 ObjectProvider<SslBundles> bundles) {
             Object lock = Objects.requireNonNullElseGet(actuator.getIfUnique(), Object::new);
-            return new ConfigRefresher(context, scope, lock, () -> connect(properties, bundles));
+            return new ConfigRefresher(
+                    context,
+                    scope,
+                    lock,
+                    () -> Objects.requireNonNullElseGet(
+                            embedded.getIfAvailable(), () -> new Connection.Remote(connect(properties, bundles))));
         }
     }
 }

@@ -40,7 +40,7 @@ public record NightjarProperties(
     /**
      * The {@code nightjar.ssl.*} properties.
      *
-     * @param bundle Name of the SSL bundle with the trusted certificates and the client certificate.
+     * @param bundle Name of the SSL bundle with the trusted certificates and the client certificate, or that of an embedded member.
      * @param serverName Name that the certificates of servers must have, instead of the host of each endpoint.
      */
     public record Ssl(
@@ -51,7 +51,7 @@ public record NightjarProperties(
      * The {@code nightjar.locks.*} properties.
      *
      * @param prefix Prefix of the keys of the LockProvider and the LockRegistry.
-     * @param ttl How long the locks of the LockRegistry and the SessionSupplier outlive a crashed process.
+     * @param ttl How long the election and the locks of the LockRegistry and the SessionSupplier outlive a crashed process.
      */
     public record Locks(
             @DefaultValue("/locks/") String prefix,

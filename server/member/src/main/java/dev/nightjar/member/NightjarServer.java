@@ -109,13 +109,19 @@ public final class NightjarServer implements AutoCloseable {
      * @throws StartupException if startup fails or the caller is interrupted; all resources have then been released
      */
     public static NightjarServer start(ServerConfig config) throws StartupException {
-        return start(config, ChronoUnit.FOREVER.getDuration());
+        return start(config, ChronoUnit.FOREVER.getDuration(), _ -> {});
     }
 
-    /** Like {@link #start(ServerConfig)}, but fails if the server is not ready within the timeout. */
-    public static NightjarServer start(ServerConfig config, Duration timeout) throws StartupException {
+    /**
+     * Like {@link #start(ServerConfig)}, but fails if the server is not ready within the timeout.
+     *
+     * @param onWait receives the reason each time that the startup has to wait for other members; must not block
+     */
+    public static NightjarServer start(ServerConfig config, Duration timeout, Consumer<String> onWait)
+            throws StartupException {
         return Lifecycle.start(
-                () -> new ServerStartup(config, new Metrics(), ServerEnvironment.DEFAULT, OwnerOnlyFiles::openLog)
+                () -> new ServerStartup(
+                                config, new Metrics(), ServerEnvironment.DEFAULT, OwnerOnlyFiles::openLog, onWait)
                         .run(),
                 TimeUnit.NANOSECONDS.convert(timeout));
     }
@@ -123,7 +129,7 @@ public final class NightjarServer implements AutoCloseable {
     /** Like {@link #start(ServerConfig)}, but opens the file of {@code --audit-log} with the given opener. */
     public static NightjarServer start(ServerConfig config, AuditFile.Opener auditOpener) throws StartupException {
         return Lifecycle.start(
-                () -> new ServerStartup(config, new Metrics(), ServerEnvironment.DEFAULT, auditOpener).run(),
+                () -> new ServerStartup(config, new Metrics(), ServerEnvironment.DEFAULT, auditOpener, _ -> {}).run(),
                 Long.MAX_VALUE);
     }
 
@@ -131,7 +137,8 @@ public final class NightjarServer implements AutoCloseable {
     public static NightjarServer start(ServerConfig config, Metrics metrics, ServerEnvironment environment)
             throws StartupException {
         return Lifecycle.start(
-                () -> new ServerStartup(config, metrics, environment, OwnerOnlyFiles::openLog).run(), Long.MAX_VALUE);
+                () -> new ServerStartup(config, metrics, environment, OwnerOnlyFiles::openLog, _ -> {}).run(),
+                Long.MAX_VALUE);
     }
 
     /** Returns the bound addresses of the gRPC listener. */
@@ -186,6 +193,11 @@ public final class NightjarServer implements AutoCloseable {
         }
         ConsensusStatus status = node.raft.status();
         return status.isLeader() ? status.term() : 0;
+    }
+
+    /** Returns whether this member knows of a leader. */
+    public boolean hasLeader() {
+        return failure() == null && health.hasLeader();
     }
 
     /** Returns the fault injection hooks for tests. */

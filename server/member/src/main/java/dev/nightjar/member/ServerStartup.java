@@ -120,6 +120,7 @@ final class ServerStartup {
     private final Metrics metrics;
     private final ServerEnvironment environment;
     private final AuditFile.Opener auditOpener;
+    private final Consumer<String> onWait;
     private final Deque<Runnable> rollback = new ArrayDeque<>();
     private @Nullable AuditLog auditLog;
     private @Nullable Archive archive;
@@ -127,11 +128,17 @@ final class ServerStartup {
     /** If so, a removal during this start is new. An earlier one is no reason to stay away from the cluster. */
     private boolean isKnownMember;
 
-    ServerStartup(ServerConfig config, Metrics metrics, ServerEnvironment environment, AuditFile.Opener auditOpener) {
+    ServerStartup(
+            ServerConfig config,
+            Metrics metrics,
+            ServerEnvironment environment,
+            AuditFile.Opener auditOpener,
+            Consumer<String> onWait) {
         this.config = config;
         this.metrics = metrics;
         this.environment = environment;
         this.auditOpener = auditOpener;
+        this.onWait = onWait;
     }
 
     /** Blocks until the server serves clients. */
@@ -190,6 +197,7 @@ final class ServerStartup {
                 config, loops, node.pool, AccessController.sameOriginOnly(config, new CleanPathHandler(monitoring)));
         rollback.push(metricsListener::stopListening);
         isKnownMember = start.isMember();
+        onWait.accept("this member is waiting for a quorum");
         awaitCluster(node, enterCluster(node, loops));
         addresses.enableConnections(node.replication.identityCheck);
         bumpRevision(node);
@@ -386,7 +394,7 @@ final class ServerStartup {
             StandbyStartup.requireNoEtcdData(member.dataDir());
         }
         Bootstrapper.importEtcdData(config);
-        try (MemberStart start = new MemberStart(config, metrics, environment.clock())) {
+        try (MemberStart start = new MemberStart(config, metrics, environment.clock(), onWait)) {
             return start.run();
         }
     }

@@ -204,6 +204,11 @@ public final class FailoverRouter implements Router, AutoCloseable {
         return Optional.ofNullable(connected ? current : null).map(MemberConnection::endpoint);
     }
 
+    /** Returns the error of each endpoint, unless a member is healthy. */
+    public Optional<String> disconnectedReason() {
+        return connected ? Optional.empty() : Optional.of(Errors.text(notConnected));
+    }
+
     /**
      * Waits for a healthy member.
      *

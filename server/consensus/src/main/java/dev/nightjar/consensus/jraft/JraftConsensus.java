@@ -111,6 +111,8 @@ public final class JraftConsensus implements Consensus {
     public static void preload() {
         var _ = RpcRequests.getDescriptor();
         var _ = NodeImpl.TIMER_FACTORY;
+        // Otherwise this is first initialized while the heap may be full, which would prevent any restart in this JVM.
+        var _ = com.lmax.disruptor.TimeoutException.INSTANCE;
     }
 
     /** Loads the log and starts a member; see {@link #start(LogLoader, StateMachine, Transport)}. */

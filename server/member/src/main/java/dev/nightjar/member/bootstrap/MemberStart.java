@@ -50,6 +50,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -83,6 +84,7 @@ public final class MemberStart implements AutoCloseable {
     private final ServerConfig config;
     private final Metrics metrics;
     private final InstantSource clock;
+    private final Consumer<String> onWait;
     private final Volume volume;
     private final StartPolicy policy;
     private final Deque<Runnable> closers = new ArrayDeque<>();
@@ -111,7 +113,9 @@ public final class MemberStart implements AutoCloseable {
             boolean isMember,
             @Nullable Upload restored) {}
 
-    public MemberStart(ServerConfig config, Metrics metrics, InstantSource clock) {
+    /** @param onWait receives the reason each time that this member has to wait for others */
+    public MemberStart(ServerConfig config, Metrics metrics, InstantSource clock, Consumer<String> onWait) {
+        this.onWait = onWait;
         this.config = config;
         this.metrics = metrics;
         this.clock = clock;
@@ -309,6 +313,7 @@ public final class MemberStart implements AutoCloseable {
     private void pause(String reason) throws InterruptedException {
         report(reason);
         waitLog.report(reason);
+        onWait.accept(state + ": " + reason);
         LockSupport.parkNanos(RETRY_DELAY.toNanos());
         if (Thread.interrupted()) {
             throw new InterruptedException();

@@ -22,6 +22,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 
 /** Competes for one lock, and records when each owner believed that it held it. Thread-safe. */
 final class LockLog {
@@ -35,6 +36,16 @@ final class LockLog {
 
     private final Queue<Hold> holds = new ConcurrentLinkedQueue<>();
     private final AtomicLong nextId = new AtomicLong();
+    private final Consumer<Hold> progress;
+
+    LockLog() {
+        this(_ -> {});
+    }
+
+    /** @param progress receives a hold each time that it has grown, for a process that may be killed before it ends */
+    LockLog(Consumer<Hold> progress) {
+        this.progress = progress;
+    }
 
     /** Makes one attempt in a new session, and holds the lock while a condition is true or until it is lost. */
     boolean tryHold(Store store, BooleanSupplier condition) {
@@ -56,6 +67,7 @@ final class LockLog {
             boolean wanted = true;
             for (long now = from; wanted && ownership.isHeld(); now = System.nanoTime()) {
                 hold = new Hold(ownership.token(), from, now);
+                progress.accept(hold);
                 wanted = condition.getAsBoolean();
                 LockSupport.parkNanos(POLL_INTERVAL.toNanos());
             }
@@ -63,7 +75,9 @@ final class LockLog {
                 add(hold);
             }
             // An owner that has lost the lock writes too, and its request arrives once the fault has ended.
-            Op write = Op.put(GUARDED_PREFIX + nextId.incrementAndGet(), Long.toString(ownership.token()));
+            Op write = Op.put(
+                    GUARDED_PREFIX + ownership.token() + "-" + nextId.incrementAndGet(),
+                    Long.toString(ownership.token()));
             var _ = ownership.session().store().txn(Op.when(ownership.guard()).then(write));
         }
     }

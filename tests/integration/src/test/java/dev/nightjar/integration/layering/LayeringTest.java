@@ -135,7 +135,8 @@ class LayeringTest {
         "proto, com.google.protobuf.. com.google.common.. com.google.api.. io.grpc.. javax.annotation..",
         "base fs, javax.security.auth.x500.. org.slf4j.. com.google.errorprone.annotations..",
         "wire, jdk.net.. io.netty.. io.grpc.. org.slf4j.. com.google.errorprone.annotations..",
-        "consensus, com.alipay.sofa.jraft.. com.google.protobuf.. org.slf4j.. com.google.errorprone.annotations..",
+        "consensus, com.alipay.sofa.jraft.. com.lmax.disruptor.. com.google.protobuf.. org.slf4j.."
+                + " com.google.errorprone.annotations..",
         "backup, com.google.protobuf.. com.google.gson.. com.google.crypto.tink.. software.amazon.awssdk.. javax.crypto.."
                 + " javax.xml.stream.. org.slf4j.. com.google.errorprone.annotations..",
         "mvcc watch state, com.google.protobuf.. com.google.gson.. org.slf4j.. com.google.errorprone.annotations.."

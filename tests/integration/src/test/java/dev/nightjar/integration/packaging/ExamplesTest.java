@@ -196,6 +196,23 @@ class ExamplesTest {
                 .containsSubsequence("b: color is green (follower)", "Killing", "b: color is blue", "b: elected");
     }
 
+    @Test
+    void embedded_cluster_script_shows_that_the_job_survives() {
+        String script = ROOT.resolve("examples/embedded-cluster/run").toString();
+
+        assertThat(run(System.getProperty("java.home"), List.of(script, "--no-install")))
+                .containsSubsequence(": invoice ", "Killing", "elected", "deleting", "elected", "gracefully")
+                .containsSubsequence("gracefully", "no longer the leader", "No invoice number was issued twice");
+    }
+
+    @Test
+    void comparison_with_curator_measures_both_systems() {
+        String script = ROOT.resolve("bench/curator/run").toString();
+
+        assertThat(run(System.getProperty("java.home"), List.of(script, "--no-install", "--quick")))
+                .containsPattern("Lock and unlock, median \\(ms\\) \\| [\\d.]+ \\| [\\d.]+ \\|");
+    }
+
     @ParameterizedTest
     @FieldSource("OLDER_JAVA")
     void example_ran_on_an_older_jdk(String example) throws IOException {

@@ -1,0 +1,263 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.embedded;
+
+import dev.nightjar.NightjarException;
+import dev.nightjar.StartException;
+import dev.nightjar.base.Heap;
+import dev.nightjar.base.Supervisor;
+import dev.nightjar.base.ThreadTracker;
+import dev.nightjar.clientcore.CallbackThreads;
+import dev.nightjar.clientcore.Errors;
+import dev.nightjar.clientcore.remote.FailoverRouter;
+import dev.nightjar.embedded.MemberList.Entry;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps the member of a {@link ClusterInstance} running, or connects to the other members if the instance has none. One
+ * thread does that and carries out the {@link RestartPolicy}; any thread may read the state.
+ */
+final class MemberRunner {
+    private static final Logger LOG = LoggerFactory.getLogger(MemberRunner.class);
+
+    /** A client looks for its entry again this often, because DNS may have been out of date. */
+    private static final long LOOKUP_INTERVAL_MILLIS = 5000;
+
+    private final InstanceConfig config;
+    private final CallbackThreads threads;
+    private final Duration requestTimeout;
+    private final Thread thread = new Thread(this::run, "nightjar-instance");
+
+    /** Completes when the instance serves or has to wait for others, or exceptionally if it fails before that. */
+    private final CompletableFuture<Void> started = new CompletableFuture<>();
+
+    private final CompletableFuture<Void> stopped = new CompletableFuture<>();
+
+    /** Created in advance, because it is needed when the heap is full. */
+    private final Consumer<Throwable> failureHandler = this::fail;
+
+    private volatile @Nullable EmbeddedServer member;
+    private volatile @Nullable FailoverRouter client;
+
+    /** Not those of the store, because closing the client closes its threads. */
+    private volatile CallbackThreads clientThreads = new CallbackThreads(Errors.CLIENT_CLOSED);
+
+    /** Why there is neither a member nor a client. */
+    private volatile String reason = "this member is starting";
+
+    // Confined to the thread.
+    private RestartPolicy policy;
+    private long servedNanos;
+
+    /** @param threads those of the store; the instance is closing once they are marked as closed */
+    MemberRunner(InstanceConfig config, CallbackThreads threads, Duration requestTimeout) {
+        this.config = config;
+        this.threads = threads;
+        this.requestTimeout = requestTimeout;
+        policy = new RestartPolicy(config.members().entries().size() > 1, 0);
+        thread.setDaemon(true);
+    }
+
+    /** Returns once the instance serves or has to wait for others. After a {@link StartException}, call {@link #stop}. */
+    void start(Duration timeout) {
+        thread.start();
+        try {
+            started.get(TimeUnit.NANOSECONDS.convert(timeout), TimeUnit.NANOSECONDS);
+        } catch (ExecutionException e) {
+            throw new StartException(describe(Objects.requireNonNullElse(e.getCause(), e)), e.getCause());
+        } catch (TimeoutException e) {
+            throw new StartException("not started after " + timeout.toMillis() + " ms: " + reason, e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new StartException("interrupted while starting", e);
+        }
+    }
+
+    /** Returns the member while it is running. */
+    @Nullable
+    EmbeddedServer member() {
+        return member;
+    }
+
+    /** Returns the connection to the other members while this instance is their client. */
+    @Nullable
+    FailoverRouter client() {
+        return client;
+    }
+
+    Optional<String> unavailableReason() {
+        EmbeddedServer local = member;
+        FailoverRouter remote = client;
+        if (threads.isClosed()) {
+            return Optional.of(Errors.text(threads.closedStatus()));
+        } else if (local != null) {
+            return local.unavailableReason();
+        }
+        return remote == null ? Optional.of(reason) : remote.disconnectedReason();
+    }
+
+    CompletableFuture<Void> stopped() {
+        return stopped;
+    }
+
+    private void run() {
+        try {
+            Entry own = config.isSingle() ? null : awaitOwnEntry();
+            boolean restart = true;
+            while (restart && !threads.isClosed()) {
+                Throwable failure = runMember(own);
+                restart = !threads.isClosed() && recover(failure);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt(); // the instance is closing
+        } catch (IOException | RuntimeException | Error e) {
+            Heap.retry(failureHandler, e);
+        }
+    }
+
+    /** Is a client until this instance is found in the list. */
+    private Entry awaitOwnEntry() throws IOException, InterruptedException {
+        while (true) {
+            try {
+                Entry own = config.findOwnEntry();
+                if (own != null) {
+                    closeClient();
+                    return own;
+                } else if (client == null) {
+                    LOG.info(
+                            "this instance is not one of {}, so it is their client",
+                            config.members().entries());
+                    openClient();
+                }
+            } catch (OutOfMemoryError e) {
+                if (!Heap.awaitSpaceAfter(e)) {
+                    throw e;
+                }
+            }
+            if (threads.awaitClose(LOOKUP_INTERVAL_MILLIS)) {
+                throw new InterruptedException();
+            }
+        }
+    }
+
+    private void openClient() {
+        client = new FailoverRouter(config.clientOptions(), clientThreads, connected -> {});
+        started.complete(null);
+    }
+
+    private void closeClient() {
+        FailoverRouter open = client;
+        client = null;
+        if (open != null) {
+            open.close();
+            clientThreads.close();
+            clientThreads = new CallbackThreads(Errors.CLIENT_CLOSED);
+        }
+    }
+
+    /** Starts the member, and returns its failure once it has released its ports and files. */
+    private Throwable runMember(@Nullable Entry own) throws InterruptedException {
+        servedNanos = 0;
+        try {
+            config.claimDirectory(own);
+            try (EmbeddedServer server = EmbeddedServer.start(
+                    config.memberFlags(own), ChronoUnit.FOREVER.getDuration(), requestTimeout, this::onWait)) {
+                long readyNanos = System.nanoTime();
+                reason = "this member is stopping";
+                member = server;
+                started.complete(null);
+                try {
+                    server.stopped().toCompletableFuture().get();
+                    throw new InterruptedException(); // only this thread closes the server
+                } finally {
+                    member = null;
+                    servedNanos = System.nanoTime() - readyNanos;
+                }
+            }
+        } catch (ExecutionException e) {
+            Throwable wrapper = Objects.requireNonNullElse(e.getCause(), e);
+            return Objects.requireNonNullElse(wrapper.getCause(), wrapper);
+        } catch (IOException | RuntimeException | Error e) {
+            return e;
+        }
+    }
+
+    private void onWait(String why) {
+        if (!config.isSingle()) {
+            reason = why + "; the members are " + config.members().entries();
+            started.complete(null);
+        }
+    }
+
+    /** Returns whether to start the member again. */
+    private boolean recover(Throwable failure) throws InterruptedException {
+        while (true) {
+            try {
+                return !started.completeExceptionally(failure) && carryOut(failure);
+            } catch (OutOfMemoryError e) {
+                if (!Heap.awaitSpaceAfter(e) || threads.isClosed()) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    private boolean carryOut(Throwable failure) throws InterruptedException {
+        RestartPolicy.Decision decision = policy.onFailure(failure, Duration.ofNanos(servedNanos));
+        if (decision instanceof RestartPolicy.Restart restart) {
+            reason = "this member is starting again after a failure: " + describe(failure);
+            LOG.warn(
+                    "the member starts again in {} s, after: {}",
+                    restart.delay().toSeconds(),
+                    describe(failure));
+            boolean closed = threads.awaitClose(restart.delay().toMillis());
+            policy = restart.next();
+            return !closed;
+        } else if (decision instanceof RestartPolicy.GiveUp giveUp) {
+            fail(new NightjarException(
+                    "the member is not started again, because " + giveUp.reason() + ": " + describe(failure), failure));
+        } else {
+            LOG.warn("the member was removed, so this instance is a client of the others until it is restarted");
+            openClient();
+        }
+        return false;
+    }
+
+    private void fail(Throwable failure) {
+        if (!threads.isClosed() && !started.completeExceptionally(failure)) {
+            reason = describe(failure);
+            closeClient();
+            stopped.completeExceptionally(
+                    failure instanceof NightjarException ? failure : new NightjarException(reason, failure));
+            LOG.error("the store of this instance is unavailable until the process is restarted", failure);
+        }
+    }
+
+    private static String describe(Throwable failure) {
+        return failure instanceof NightjarException ? String.valueOf(failure.getMessage()) : failure.toString();
+    }
+
+    /** Stops the member gracefully, or closes the client, and then the threads of the store. Idempotent. */
+    void stop() {
+        threads.markClosed();
+        if (!thread.equals(Thread.currentThread())) {
+            thread.interrupt();
+            ThreadTracker.joinUninterruptibly(thread);
+        }
+        Supervisor.runAll(this::closeClient, threads::close, () -> stopped.complete(null));
+    }
+}

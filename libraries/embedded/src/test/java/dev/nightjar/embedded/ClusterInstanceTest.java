@@ -1,0 +1,203 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.embedded;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import dev.nightjar.Event;
+import dev.nightjar.LocalCache;
+import dev.nightjar.Nightjar;
+import dev.nightjar.StartException;
+import dev.nightjar.Store;
+import dev.nightjar.Subscription;
+import dev.nightjar.UnavailableException;
+import dev.nightjar.Watch;
+import dev.nightjar.config.ServerConfig;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ThreadLocalRandom;
+import org.awaitility.core.ConditionFactory;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ClusterInstanceTest {
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
+
+    @TempDir
+    Path directory;
+
+    private final List<Nightjar> started = new ArrayList<>();
+
+    @AfterEach
+    void closeAll() {
+        started.forEach(Nightjar::close);
+        eventually()
+                .untilAsserted(() -> assertThat(Thread.getAllStackTraces().keySet())
+                        .noneMatch(thread -> thread.getName().matches("nightjar-(instance|client).*")));
+    }
+
+    private static ConditionFactory eventually() {
+        return await().atMost(TIMEOUT).pollInterval(Duration.ofMillis(20));
+    }
+
+    /** Returns addresses whose two ports are free, and below those that outgoing connections use. */
+    private static List<String> freeAddresses(int count) {
+        List<String> addresses = new ArrayList<>();
+        InetAddress loopback = InetAddress.getLoopbackAddress();
+        for (int port = ThreadLocalRandom.current().nextInt(3000, 6000); addresses.size() < count; port += 2) {
+            try (ServerSocket client = new ServerSocket(port, 1, loopback);
+                    ServerSocket peer = new ServerSocket(client.getLocalPort() + 1, 1, loopback)) {
+                addresses.add("127.0.0.1:" + peer.getLocalPort());
+            } catch (IOException inUse) {
+                assertThat(port).as("%s", inUse).isLessThan(7000);
+            }
+        }
+        return addresses;
+    }
+
+    private Nightjar.Builder builder(String name, List<String> members) {
+        return Nightjar.builder()
+                .dataDirectory(directory.resolve(name))
+                .members(members)
+                .requestTimeout(TIMEOUT);
+    }
+
+    private Nightjar start(Nightjar.Builder builder) {
+        Nightjar instance = builder.start();
+        started.add(instance);
+        return instance;
+    }
+
+    private static void assertStartFails(Nightjar.Builder builder, String... messages) {
+        assertThatThrownBy(builder::start).isInstanceOf(StartException.class).hasMessageContainingAll(messages);
+    }
+
+    @Test
+    @Tag("full")
+    void instances_start_in_order_form_a_cluster_and_serve_one_that_is_not_listed() {
+        List<String> members = freeAddresses(3);
+        Nightjar client = start(builder("client", members).self("elsewhere"));
+        Nightjar first = start(builder("0", members).self(members.get(0)));
+
+        assertThat(client.unavailableReason()).isPresent();
+        assertThat(first.unavailableReason().orElseThrow()).contains("this member is empty", members.get(2));
+        assertThatThrownBy(
+                        () -> first.store().withTimeout(Duration.ofMillis(200)).put("a", "0"))
+                .isExactlyInstanceOf(UnavailableException.class)
+                .hasMessageContaining("this member is empty");
+
+        Nightjar second = start(builder("1", members).self(members.get(1)));
+        Nightjar third = start(builder("2", members).self(members.get(2)));
+        client.store().put("a", "1");
+        for (Nightjar instance : List.of(first, second, third, client)) {
+            assertThat(instance.store().get("a")).isPresent();
+            eventually().until(() -> instance.unavailableReason().isEmpty());
+        }
+        assertThat(directory.resolve("client")).doesNotExist();
+
+        // A removed member does not join again, and its store keeps working.
+        Nightjar removed = third.isLeader() ? second : third;
+        String id = removed.memberId();
+        eventually().ignoreException(UnavailableException.class).untilAsserted(() -> client.removeMember(id));
+        eventually().until(() -> removed.peerEndpoints().isEmpty());
+        assertThat(removed.members()).hasSize(2);
+        assertThat(removed.stopped()).isNotDone();
+
+        (removed.equals(third) ? second : third).close();
+        eventually()
+                .untilAsserted(() -> assertThat(first.unavailableReason())
+                        .hasValueSatisfying(reason -> assertThat(reason).contains("no leader")));
+    }
+
+    @Test
+    @Tag("full")
+    void streams_resume_after_the_member_has_stopped_itself() {
+        Nightjar instance = start(builder("data", List.of()));
+        Store store = instance.store();
+        List<Event> events = new CopyOnWriteArrayList<>();
+        store.watch(Watch.prefix("a"), batch -> events.addAll(batch.events()));
+        LocalCache cache = store.cache(Subscription.prefix("a"));
+        store.put("a", "1");
+        eventually().until(() -> events.size() == 1);
+
+        ((ClusterInstance) instance).requireMember().server().stopped().complete(new IOException("disk error"));
+        eventually().until(() -> instance.unavailableReason().orElse("").contains("starting again"));
+
+        store.put("a", "2");
+        eventually().until(() -> events.size() == 2 && cache.revision() == 3);
+        assertThat(events).map(Event::revision).containsExactly(2L, 3L);
+        assertThat(instance.stopped()).isNotDone();
+
+        instance.close();
+        assertThat(instance.stopped()).isCompleted();
+        assertThatThrownBy(() -> store.get("a")).hasMessage("etcdserver: server stopped");
+    }
+
+    @Test
+    void an_instance_gives_up_on_a_member_that_cannot_run_in_this_jvm() {
+        Nightjar instance = start(builder("data", List.of()));
+
+        ((ClusterInstance) instance).requireMember().server().stopped().complete(new NoClassDefFoundError("Broken"));
+
+        assertThat(instance.stopped()).failsWithin(TIMEOUT).withThrowableThat().withMessageContaining("Broken");
+        assertThat(instance.unavailableReason().orElseThrow()).contains("not started again");
+    }
+
+    @Test
+    void a_single_member_has_the_defaults_of_a_guest() throws Exception {
+        Nightjar instance = start(builder("data", List.of()));
+        assertThat(instance.endpoints()).isEmpty();
+        assertThat(instance.peerEndpoints()).isEmpty();
+        assertThat(instance.unavailableReason()).isEmpty();
+
+        var config = new InstanceConfig(MemberList.parse(List.of()), "", false, Map.of("data-dir", "data"));
+        ServerConfig server = Defaults.apply(config.memberFlags(null));
+        assertThat(server.storage().compaction().retention())
+                .isEqualTo(Duration.ofMinutes(10).toNanos());
+        assertThat(config.memberFlags(null)).containsEntry("memory-budget-bytes", "67108864");
+    }
+
+    @Test
+    void a_directory_is_not_used_for_another_member() {
+        List<String> members = freeAddresses(3);
+        start(builder("data", List.of())).close();
+
+        assertStartFails(builder("data", members).self(members.get(0)), "has the data of a single member");
+        assertStartFails(builder("data", members).self("elsewhere"), "empty the directory to run as a client");
+
+        Nightjar member = start(builder("listed", members.subList(0, 1)));
+        member.store().put("a", "1");
+        member.close();
+        assertStartFails(builder("listed", List.of()), "is configured as a single member");
+    }
+
+    @Test
+    void mistakes_that_no_other_instance_can_correct_fail_the_start() {
+        List<String> members = freeAddresses(2);
+        assertStartFails(builder("a", List.of("a.invalid", "b.invalid")), "need TLS", "allow-plaintext");
+        assertStartFails(builder("a", members).flag("listen-peer-urls", "http://0.0.0.0:1"), "need TLS");
+        assertStartFails(builder("a", members).name("a"), "follows from the list");
+        assertStartFails(builder("a", List.of()).self("a"), "no members are listed");
+        assertStartFails(builder("a", List.of()).flag("no-such-flag", "1"), "no-such-flag");
+        assertStartFails(Nightjar.builder().members(members), "needs a data directory");
+        Path missing = directory.resolve("missing.pem");
+        assertStartFails(builder("a", members).self("elsewhere").peerTls(missing, missing, missing), "missing.pem");
+        assertStartFails(builder("a", members).self(members.get(0)).peerTls(missing, missing, missing), "missing.pem");
+
+        start(builder("a", members).self(members.get(0)));
+        assertStartFails(builder("b", members).self(members.get(0)), "in use");
+    }
+}

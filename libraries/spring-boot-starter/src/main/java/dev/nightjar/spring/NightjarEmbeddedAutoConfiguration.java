@@ -1,0 +1,89 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.spring;
+
+import dev.nightjar.Nightjar;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.boot.ApplicationArguments;
+import org.springframework.boot.ApplicationRunner;
+import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.availability.AvailabilityChangeEvent;
+import org.springframework.boot.availability.LivenessState;
+import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.ssl.DefaultSslBundleRegistry;
+import org.springframework.boot.ssl.SslBundles;
+import org.springframework.context.ApplicationEventPublisher;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Condition;
+import org.springframework.context.annotation.ConditionContext;
+import org.springframework.context.annotation.Conditional;
+import org.springframework.core.Ordered;
+import org.springframework.core.type.AnnotatedTypeMetadata;
+
+/** Runs a member in this JVM, which the beans of {@link NightjarAutoConfiguration} then use instead of a client. */
+@AutoConfiguration(before = NightjarAutoConfiguration.class)
+@Conditional(NightjarEmbeddedAutoConfiguration.IsActive.class)
+@EnableConfigurationProperties({NightjarProperties.class, NightjarEmbeddedProperties.class})
+public final class NightjarEmbeddedAutoConfiguration {
+    /** A configuration import starts the member earlier, and registers it under this name. */
+    static final String INSTANCE_BEAN = "nightjarInstance";
+
+    NightjarEmbeddedAutoConfiguration() {}
+
+    @Bean(INSTANCE_BEAN)
+    @ConditionalOnMissingBean
+    Nightjar nightjarInstance(
+            NightjarEmbeddedProperties embedded, NightjarProperties properties, ObjectProvider<SslBundles> bundles) {
+        return embedded.start(properties, bundles.getIfAvailable(DefaultSslBundleRegistry::new)::getBundle);
+    }
+
+    @Bean
+    Connection.Embedded nightjarEmbeddedConnection(
+            Nightjar instance,
+            NightjarEmbeddedProperties embedded,
+            NightjarProperties properties,
+            ObjectProvider<SslBundles> bundles) {
+        if (embedded.hasTls(properties)) {
+            String name = properties.ssl().bundle();
+            bundles.getObject()
+                    .addBundleUpdateHandler(name, bundle -> embedded.pemFiles().write(name, bundle));
+        }
+        return Connection.Embedded.of(instance, properties);
+    }
+
+    @Bean
+    LivenessReporter nightjarLivenessReporter(Nightjar instance, ApplicationEventPublisher events) {
+        return new LivenessReporter(instance, events);
+    }
+
+    /**
+     * Fails the liveness check once the member cannot be started again. It is a runner because Spring Boot declares the
+     * application live just before those, which would overwrite an earlier failure.
+     */
+    record LivenessReporter(Nightjar instance, ApplicationEventPublisher events) implements ApplicationRunner, Ordered {
+        @Override
+        public void run(ApplicationArguments arguments) {
+            var unused = instance.stopped().whenComplete((result, failure) -> {
+                if (failure != null) {
+                    AvailabilityChangeEvent.publish(events, failure, LivenessState.BROKEN);
+                }
+            });
+        }
+
+        @Override
+        public int getOrder() {
+            return HIGHEST_PRECEDENCE;
+        }
+    }
+
+    static final class IsActive implements Condition {
+        @Override
+        public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
+            return NightjarEmbeddedProperties.isActive(Binder.get(context.getEnvironment()));
+        }
+    }
+}

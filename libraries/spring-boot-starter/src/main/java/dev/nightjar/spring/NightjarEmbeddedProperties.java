@@ -1,0 +1,107 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.spring;
+
+import dev.nightjar.Nightjar;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Function;
+import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.context.properties.bind.DefaultValue;
+import org.springframework.boot.ssl.SslBundle;
+
+/**
+ * The {@code nightjar.embedded.*} properties. If any is set, the starter uses a member in this JVM instead of a client.
+ *
+ * @param enabled Set to false to ignore the other properties and use nightjar.endpoints.
+ * @param dataDirectory Directory for the data of this instance. Required.
+ * @param members Addresses of the members, as host or host:port. Without them, this instance is a single member.
+ * @param self Address of this instance, if it cannot be detected from the host's name and addresses.
+ * @param allowPlaintext Whether members beyond loopback may run without nightjar.ssl.bundle.
+ * @param flags Server flags by name, such as memory-budget-bytes.
+ */
+@ConfigurationProperties(NightjarEmbeddedProperties.PREFIX)
+public record NightjarEmbeddedProperties(
+        @DefaultValue("true") boolean enabled,
+        @DefaultValue("") String dataDirectory,
+        @DefaultValue List<String> members,
+        @DefaultValue("") String self,
+        @DefaultValue("false") boolean allowPlaintext,
+        @DefaultValue Map<String, String> flags) {
+    static final String PREFIX = "nightjar.embedded";
+
+    /** The names without separators, which differ between files and environment variables. */
+    private static final String KNOWN_NAMES = "enabled|datadirectory|members\\d*|self|allowplaintext|flags.*";
+
+    /**
+     * Returns whether the properties select an embedded member. Throws {@link IllegalStateException} where a mistake
+     * would otherwise give each instance a store of its own, and thus its own locks.
+     */
+    static boolean isActive(Binder binder) {
+        Set<String> names = binder.bind(PREFIX, Bindable.mapOf(String.class, String.class))
+                .orElse(Map.of())
+                .keySet();
+        if (names.isEmpty() || !binder.bind(PREFIX + ".enabled", Boolean.class).orElse(true)) {
+            return false;
+        }
+        for (String name : names) {
+            if (!name.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9]", "").matches(KNOWN_NAMES)) {
+                throw new IllegalStateException("unknown property " + PREFIX + "." + name
+                        + "; the properties are data-directory, members, self, allow-plaintext, flags and enabled");
+            }
+        }
+        if (!binder.bind("nightjar.endpoints", Bindable.listOf(String.class))
+                .orElse(List.of())
+                .isEmpty()) {
+            throw new IllegalStateException("both nightjar.endpoints and " + PREFIX + ".* are set; remove one, or set "
+                    + PREFIX + ".enabled=false to use the endpoints");
+        }
+        return true;
+    }
+
+    /** Returns whether the SSL bundle is used. */
+    boolean hasTls(NightjarProperties properties) {
+        return !members.isEmpty() && !properties.ssl().bundle().isEmpty();
+    }
+
+    PemFiles pemFiles() {
+        return new PemFiles(Path.of(dataDirectory).resolve("fixtures"));
+    }
+
+    /** Starts the instance, without waiting for a quorum. */
+    Nightjar start(NightjarProperties properties, Function<String, SslBundle> bundles) {
+        if (dataDirectory.isBlank()) {
+            throw new IllegalStateException("an embedded member needs " + PREFIX + ".data-directory");
+        }
+        Nightjar.Builder builder = Nightjar.builder()
+                .dataDirectory(Path.of(dataDirectory))
+                .members(members)
+                .self(self)
+                .requestTimeout(properties.requestTimeout());
+        if (allowPlaintext) {
+            builder.allowPlaintext();
+        }
+        if (hasTls(properties)) {
+            PemFiles files = pemFiles();
+            files.write(
+                    properties.ssl().bundle(), bundles.apply(properties.ssl().bundle()));
+            builder.peerTls(files.identity(), files.identity(), files.trusted());
+        }
+        // The underscores of an environment variable become dots.
+        flags.forEach((name, value) -> builder.flag(name.replace('.', '-'), value));
+        return builder.start();
+    }
+
+    /** Omits the flags, which may have credentials. */
+    @Override
+    public String toString() {
+        return "NightjarEmbeddedProperties[dataDirectory=" + dataDirectory + ", members=" + members + "]";
+    }
+}
