@@ -16,6 +16,7 @@ import dev.nightjar.Store;
 import dev.nightjar.UnavailableException;
 import dev.nightjar.WatchListener;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -74,7 +75,7 @@ final class Contender {
             decided.await(scheduler, timeoutNanos);
             graceEnd = scheduler.nanoTime() + Session.GRACE_NANOS;
             checked.await(scheduler, Session.GRACE_NANOS);
-        } catch (InterruptedException e) {
+        } catch (InterruptedException | Error e) {
             cancel();
             throw e;
         }
@@ -142,15 +143,16 @@ final class Contender {
     private void run() {
         WatchListener.Registration sessionListener = session.ended().onFire(this::lose);
         LockKeys.Claim claim = new LockKeys.Claim(key, new Signal(), ended);
-        if (session.lockKeys().add(claim)) {
-            checked.fire();
-        }
-        new Step(Signal.any(claim.granted(), ended), this::step).run(session.executor(), error -> {
+        Step first = new Step(Signal.any(claim.granted(), ended), this::step);
+        Consumer<@Nullable Throwable> cleanUp = error -> {
             try {
                 if (error instanceof LeaseNotFoundException) {
                     session.lose(Session.REVOKED);
                 } else if (error != null) {
                     failure = error instanceof RuntimeException e ? e : new NightjarException("the lock failed", error);
+                }
+                if (error instanceof Error) {
+                    suspectKey(); // it may have cut off the response to a write
                 }
                 lose();
                 sessionListener.close();
@@ -159,7 +161,11 @@ final class Contender {
                 session.lockKeys().remove(claim);
                 cleanedUp.fire();
             }
-        });
+        };
+        if (session.lockKeys().add(claim)) {
+            checked.fire();
+        }
+        first.run(session.executor(), cleanUp);
     }
 
     private @Nullable Step step() {

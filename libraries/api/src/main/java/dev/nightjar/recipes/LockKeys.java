@@ -16,7 +16,6 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -60,8 +59,9 @@ final class LockKeys {
         return contended;
     }
 
+    /** Idempotent. */
     synchronized void remove(Claim claim) {
-        List<Claim> queue = Objects.requireNonNull(claims.get(claim.key()));
+        List<Claim> queue = claims.computeIfAbsent(claim.key(), key -> new ArrayList<>());
         queue.remove(claim);
         if (queue.isEmpty()) {
             claims.remove(claim.key());

@@ -8,22 +8,26 @@ import dev.nightjar.WatchListener;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
+import java.util.function.Consumer;
 
 /** An event that happens once. Unlike those of a future, its listeners can be removed. Thread-safe. */
 final class Signal {
+    private static final Consumer<Signal> CALL_ALL = Signal::callAll;
+    private static final Consumer<Runnable> RUN = Runnable::run;
+
     private final CountDownLatch fired = new CountDownLatch(1);
     private final Map<Object, Runnable> listeners = new ConcurrentHashMap<>();
 
     void fire() {
         fired.countDown();
-        listeners.keySet().forEach(this::call);
+        Threads.handOff(CALL_ALL, this);
     }
 
     boolean hasFired() {
         return fired.getCount() == 0;
     }
 
-    /** Adds a listener that must not block. It runs at once if the signal has fired. */
+    /** Adds a listener that must not block, and is repeated if the heap is full. It runs at once if the signal has fired. */
     WatchListener.Registration onFire(Runnable listener) {
         Object id = new Object();
         listeners.put(id, listener);
@@ -33,10 +37,14 @@ final class Signal {
         return () -> listeners.remove(id);
     }
 
+    private void callAll() {
+        listeners.keySet().forEach(this::call);
+    }
+
     private void call(Object id) {
         Runnable listener = listeners.remove(id);
         if (listener != null) {
-            listener.run();
+            Threads.handOff(RUN, listener);
         }
     }
 

@@ -11,6 +11,9 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -19,6 +22,14 @@ final class Threads {
     private static final Logger LOG = LoggerFactory.getLogger(Threads.class);
     private static final int MAX_POOL_THREADS = 64;
     private static final long KEEP_ALIVE_MILLIS = 1;
+    private static final long HEAP_RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+    /** Bounded, because the waiting thread may itself be what holds the memory. */
+    private static final long MAX_HEAP_WAIT_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+    /** Only the message distinguishes the heap from native threads. Created now, because that allocates. */
+    private static final String[] HEAP_MESSAGES = {"Java heap space", "GC overhead"};
+
     private static final ScheduledThreadPoolExecutor TIMER =
             new ScheduledThreadPoolExecutor(1, task -> create("timer", task));
 
@@ -64,6 +75,28 @@ final class Threads {
                 task -> create(role, task));
         pool.allowCoreThreadTimeOut(true);
         return pool;
+    }
+
+    /**
+     * Runs an idempotent hand-off, and repeats it while the heap is full. A lost hand-off would leave a lock key in place,
+     * or end a candidacy, for as long as the process runs. The action must exist already, because creating it allocates.
+     */
+    static <T extends @Nullable Object> void handOff(Consumer<T> action, T argument) {
+        for (long start = SystemScheduler.INSTANCE.nanoTime(); ; LockSupport.parkNanos(HEAP_RETRY_NANOS)) {
+            try {
+                action.accept(argument);
+                return;
+            } catch (OutOfMemoryError e) {
+                if (!isHeapFull(e) || SystemScheduler.INSTANCE.nanoTime() - start > MAX_HEAP_WAIT_NANOS) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    private static boolean isHeapFull(OutOfMemoryError error) {
+        String message = error.getMessage();
+        return message != null && (message.startsWith(HEAP_MESSAGES[0]) || message.startsWith(HEAP_MESSAGES[1]));
     }
 
     /** Runs a task that does not block, on the timer that all recipes share. */
