@@ -4,6 +4,7 @@
  */
 package dev.nightjar.clientcore.remote;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.clientcore.CallbackThreads;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
@@ -15,10 +16,14 @@ import java.util.concurrent.TimeUnit;
 
 /** Creates TCP connections that share one event loop. Thread-safe. */
 public final class NettyConnector implements Connector {
-    private final EventLoopGroup eventLoop = new MultiThreadIoEventLoopGroup(
-            1, new DefaultThreadFactory("nightjar-client", true), NioIoHandler.newFactory());
     private final MemberConnection.Settings settings;
     private final CallbackThreads threads;
+
+    @GuardedBy("this")
+    private EventLoopGroup eventLoop = newEventLoop();
+
+    @GuardedBy("this")
+    private boolean closed;
 
     public NettyConnector(MemberConnection.Settings given, CallbackThreads threads) {
         this.threads = threads;
@@ -27,7 +32,21 @@ public final class NettyConnector implements Connector {
                 given.serverName(),
                 given.credentials(),
                 given.channel()
-                        .andThen(builder -> builder.eventLoopGroup(eventLoop).channelFactory(NioSocketChannel::new)));
+                        .andThen(builder ->
+                                builder.eventLoopGroup(liveEventLoop()).channelFactory(NioSocketChannel::new)));
+    }
+
+    private static EventLoopGroup newEventLoop() {
+        return new MultiThreadIoEventLoopGroup(
+                1, new DefaultThreadFactory("nightjar-client", true), NioIoHandler.newFactory());
+    }
+
+    /** An {@link OutOfMemoryError} can end the loop's thread. Its connections then fail their health checks. */
+    private synchronized EventLoopGroup liveEventLoop() {
+        if (!closed && eventLoop.isShuttingDown()) {
+            eventLoop = newEventLoop();
+        }
+        return eventLoop;
     }
 
     @Override
@@ -36,7 +55,8 @@ public final class NettyConnector implements Connector {
     }
 
     @Override
-    public void close() {
+    public synchronized void close() {
+        closed = true;
         var unused = eventLoop.shutdownGracefully(100, 2000, TimeUnit.MILLISECONDS);
     }
 }
