@@ -92,7 +92,8 @@ public final class EmbeddedServer implements Nightjar {
                 Map<String, String> flags,
                 Duration startTimeout,
                 Duration requestTimeout) {
-            var config = new InstanceConfig(MemberList.parse(members), self, plaintextAllowed, flags);
+            var config = new InstanceConfig(
+                    MemberList.parse(members), self, plaintextAllowed, flags, InstanceConfig::resolvesLocally);
             return ClusterInstance.start(config, startTimeout, requestTimeout);
         }
     }

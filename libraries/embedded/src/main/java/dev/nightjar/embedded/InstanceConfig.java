@@ -16,6 +16,7 @@ import dev.nightjar.embedded.MemberList.Entry;
 import dev.nightjar.fs.FileSystem;
 import dev.nightjar.fs.OwnerOnlyFiles;
 import dev.nightjar.node.datadir.Identity;
+import dev.nightjar.proto.etcdserverpb.Member;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
@@ -31,6 +32,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,8 +44,14 @@ import org.jspecify.annotations.Nullable;
  *
  * @param self the address of this instance, or an empty text to detect it
  * @param flags the user's flags, which override the defaults
+ * @param isLocal whether a name or address resolves to this host
  */
-record InstanceConfig(MemberList members, String self, boolean plaintextAllowed, Map<String, String> flags) {
+record InstanceConfig(
+        MemberList members,
+        String self,
+        boolean plaintextAllowed,
+        Map<String, String> flags,
+        Predicate<String> isLocal) {
     private static final String LISTEN_CLIENTS = "listen-client-urls";
     private static final String LISTEN_PEERS = "listen-peer-urls";
     private static final String PEER_CERTIFICATE = "peer-cert-file";
@@ -65,6 +73,9 @@ record InstanceConfig(MemberList members, String self, boolean plaintextAllowed,
         }
         if (members.entries().isEmpty() && !self.isEmpty()) {
             throw new StartException("this instance has the address " + self + ", but no members are listed", null);
+        }
+        if (members.entries().isEmpty() && plaintextAllowed) {
+            throw new StartException("plaintext is allowed between the members, but no members are listed", null);
         }
         if (!members.entries().isEmpty() && flags.containsKey("cert-file")) {
             throw new StartException("with a list of members, peerTls also secures the client port; remove tls", null);
@@ -114,7 +125,7 @@ record InstanceConfig(MemberList members, String self, boolean plaintextAllowed,
     Entry findOwnEntry() throws IOException {
         Optional<String> recorded = recordedUrl();
         Optional<Entry> found = self.isEmpty()
-                ? members.find(hostName(), InstanceConfig::isLocal)
+                ? members.find(hostName(), isLocal)
                         .or(() -> members.entries().stream()
                                 .filter(entry -> recorded.equals(Optional.of(peerUrl(entry))))
                                 .findFirst())
@@ -123,7 +134,8 @@ record InstanceConfig(MemberList members, String self, boolean plaintextAllowed,
             throw new StartException(
                     directory() + " has the data of " + recorded.orElse("a member")
                             + ", but this instance is not one of " + members.entries()
-                            + ". Correct the list, or empty the directory to run as a client",
+                            + ". Correct the list. To run as a client instead, first remove the member from the"
+                            + " cluster, and then empty the directory",
                     null);
         }
         return found.orElse(null);
@@ -137,7 +149,7 @@ record InstanceConfig(MemberList members, String self, boolean plaintextAllowed,
         }
     }
 
-    private static boolean isLocal(String host) {
+    static boolean resolvesLocally(String host) {
         try {
             for (InetAddress address : InetAddress.getAllByName(host)) {
                 if (address.isLoopbackAddress() || NetworkInterface.getByInetAddress(address) != null) {
@@ -207,6 +219,16 @@ record InstanceConfig(MemberList members, String self, boolean plaintextAllowed,
             all.computeIfAbsent(name, unused -> flags.get("peer-" + name));
         }
         return all;
+    }
+
+    /** Returns the peer URLs of the voters that are missing from the list. */
+    List<String> unlistedVoters(List<Member> cluster) {
+        List<String> listed = members.entries().stream().map(this::peerUrl).toList();
+        return cluster.stream()
+                .filter(member -> !isSingle() && !member.getIsLearner())
+                .flatMap(member -> member.getPeerURLsList().stream())
+                .filter(url -> !listed.contains(url))
+                .toList();
     }
 
     /** Throws {@link IllegalArgumentException} if the TLS files are unusable. */

@@ -14,8 +14,10 @@ import dev.nightjar.clientcore.Errors;
 import dev.nightjar.clientcore.remote.FailoverRouter;
 import dev.nightjar.embedded.MemberList.Entry;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -116,11 +118,10 @@ final class MemberRunner {
 
     private void run() {
         try {
-            Entry own = config.isSingle() ? null : awaitOwnEntry();
             boolean restart = true;
             while (restart && !threads.isClosed()) {
-                Throwable failure = runMember(own);
-                restart = !threads.isClosed() && recover(failure);
+                Throwable failure = runMember(config.isSingle() ? null : awaitOwnEntry());
+                restart = !threads.isClosed() && (failure instanceof EntryChangedException || recover(failure));
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt(); // the instance is closing
@@ -139,7 +140,8 @@ final class MemberRunner {
                     return own;
                 } else if (client == null) {
                     LOG.info(
-                            "this instance is not one of {}, so it is their client",
+                            "{} is not one of {}, so this instance is their client",
+                            config.self().isEmpty() ? "this host" : config.self(),
                             config.members().entries());
                     openClient();
                 }
@@ -175,7 +177,11 @@ final class MemberRunner {
         try {
             config.claimDirectory(own);
             try (EmbeddedServer server = EmbeddedServer.start(
-                    config.memberFlags(own), ChronoUnit.FOREVER.getDuration(), requestTimeout, this::onWait)) {
+                    config.memberFlags(own),
+                    ChronoUnit.FOREVER.getDuration(),
+                    requestTimeout,
+                    why -> onWait(own, why))) {
+                warnOfUnlistedVoters(server);
                 long readyNanos = System.nanoTime();
                 reason = "this member is stopping";
                 member = server;
@@ -196,10 +202,32 @@ final class MemberRunner {
         }
     }
 
-    private void onWait(String why) {
-        if (!config.isSingle()) {
+    /** An outdated DNS record can give this host the entry of another, whose member then keeps this one waiting. */
+    private void onWait(@Nullable Entry own, String why) {
+        if (own != null) {
             reason = why + "; the members are " + config.members().entries();
             started.complete(null);
+            try {
+                if (!own.equals(config.findOwnEntry())) {
+                    throw new EntryChangedException();
+                }
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+    }
+
+    /** Abandons the start of a member. */
+    private static final class EntryChangedException extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+    }
+
+    private void warnOfUnlistedVoters(EmbeddedServer server) {
+        List<String> unlisted = config.unlistedVoters(server.server().members());
+        if (!unlisted.isEmpty()) {
+            LOG.warn(
+                    "the voters {} are not in the list of members, but count towards the quorum; list them or remove them",
+                    unlisted);
         }
     }
 

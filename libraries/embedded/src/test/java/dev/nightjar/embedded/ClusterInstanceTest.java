@@ -25,8 +25,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -147,6 +149,28 @@ class ClusterInstanceTest {
     }
 
     @Test
+    @Tag("full")
+    void an_empty_instance_follows_the_changes_of_dns() {
+        AtomicBoolean resolvesHere = new AtomicBoolean(true);
+        var config = new InstanceConfig(
+                MemberList.parse(List.of(freeAddresses(1).get(0), "other.invalid")),
+                "",
+                true,
+                Map.of("data-dir", directory.toString()),
+                host -> host.equals("127.0.0.1") && resolvesHere.get());
+        Nightjar instance = ClusterInstance.start(config, TIMEOUT, TIMEOUT);
+        started.add(instance);
+        Callable<String> reason = () -> instance.unavailableReason().orElseThrow();
+        assertThat(instance.unavailableReason().orElseThrow()).contains("this member is empty");
+
+        resolvesHere.set(false);
+        eventually().until(reason, text -> text.contains("no member is available"));
+
+        resolvesHere.set(true);
+        eventually().until(reason, text -> text.contains("this member is empty"));
+    }
+
+    @Test
     void an_instance_gives_up_on_a_member_that_cannot_run_in_this_jvm() {
         Nightjar instance = start(builder("data", List.of()));
 
@@ -163,7 +187,8 @@ class ClusterInstanceTest {
         assertThat(instance.peerEndpoints()).isEmpty();
         assertThat(instance.unavailableReason()).isEmpty();
 
-        var config = new InstanceConfig(MemberList.parse(List.of()), "", false, Map.of("data-dir", "data"));
+        var config =
+                new InstanceConfig(MemberList.parse(List.of()), "", false, Map.of("data-dir", "data"), host -> false);
         ServerConfig server = Defaults.apply(config.memberFlags(null));
         assertThat(server.storage().compaction().retention())
                 .isEqualTo(Duration.ofMinutes(10).toNanos());
@@ -176,7 +201,7 @@ class ClusterInstanceTest {
         start(builder("data", List.of())).close();
 
         assertStartFails(builder("data", members).self(members.get(0)), "has the data of a single member");
-        assertStartFails(builder("data", members).self("elsewhere"), "empty the directory to run as a client");
+        assertStartFails(builder("data", members).self("elsewhere"), "first remove the member");
 
         Nightjar member = start(builder("listed", members.subList(0, 1)));
         member.store().put("a", "1");
@@ -191,6 +216,7 @@ class ClusterInstanceTest {
         assertStartFails(builder("a", members).flag("listen-peer-urls", "http://0.0.0.0:1"), "need TLS");
         assertStartFails(builder("a", members).name("a"), "follows from the list");
         assertStartFails(builder("a", List.of()).self("a"), "no members are listed");
+        assertStartFails(builder("a", List.of()).allowPlaintext(), "no members are listed");
         assertStartFails(builder("a", List.of()).flag("no-such-flag", "1"), "no-such-flag");
         assertStartFails(Nightjar.builder().members(members), "needs a data directory");
         Path missing = directory.resolve("missing.pem");

@@ -6,8 +6,11 @@ package dev.nightjar.junit;
 
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.InputStreamReader;
+import java.io.StringReader;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.CharBuffer;
+import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -58,7 +61,12 @@ final class SeedResource {
 
     private void readProperties(InputStream in) throws IOException {
         Properties properties = new Properties();
-        properties.load(new InputStreamReader(in, StandardCharsets.UTF_8));
+        try {
+            CharBuffer text = StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(in.readAllBytes()));
+            properties.load(new StringReader(text.toString().replaceFirst("^\\x{FEFF}", ""))); // a byte order mark
+        } catch (CharacterCodingException e) {
+            throw invalid("is not in UTF-8");
+        }
         properties.stringPropertyNames().forEach(key -> entries.put(key, properties.getProperty(key, "")));
     }
 

@@ -13,11 +13,14 @@ import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
+@Tag("packaging")
 class SeedResourceTest {
     private static Map<String, String> read(Path directory, String name, String content) throws IOException {
         Files.writeString(directory.resolve(name), content);
@@ -54,6 +57,11 @@ class SeedResourceTest {
                         "/app/copy/mode", "010",
                         "/app/empty", "",
                         "/app/application.yaml", "hosts: [a, b]\n"));
+    }
+
+    @Test
+    void a_byte_order_mark_is_not_part_of_the_first_key(@TempDir Path directory) throws IOException {
+        assertThat(read(directory, "seed.properties", "\ufeffa=b")).isEqualTo(Map.of("a", "b"));
     }
 
     @ParameterizedTest

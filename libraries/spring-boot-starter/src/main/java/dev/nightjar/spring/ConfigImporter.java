@@ -111,7 +111,9 @@ final class ConfigImporter implements ApplicationListener<SpringApplicationEvent
                 throw new IllegalStateException(message, e);
             } else if (required) {
                 throw new IllegalStateException(
-                        embedded ? message + ". Start the instances together, or make the import optional:" : message,
+                        embedded
+                                ? message + ". Start the instances together, or add 'optional:' to the import"
+                                : message,
                         e);
             }
             warn(event, message);

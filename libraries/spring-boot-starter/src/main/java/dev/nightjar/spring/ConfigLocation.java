@@ -124,6 +124,12 @@ final class ConfigLocation extends ConfigDataResource {
             throw new IllegalArgumentException("cannot import " + declaration() + ", which would be all keys of the"
                     + " store or namespace; name the prefix of this application, as in nightjar:/config/app/");
         }
+        if (path.matches("(//)?[\\w.-]+:\\d+([/,].*)?")) {
+            throw new IllegalArgumentException("cannot import " + declaration() + ", which is an address; set"
+                    + " nightjar.endpoints to it, and import a prefix, as in nightjar:/config/app/");
+        }
+        binder.bind("nightjar.election.name", String.class)
+                .ifBound(name -> checkDisjoint(key(format), "nightjar.election.name", name + "/"));
         NightjarProperties.Locks locks = binder.bindOrCreate("nightjar.locks", NightjarProperties.Locks.class);
         checkDisjoint(key(format), "nightjar.locks.prefix", locks.prefix());
         var discovery = binder.bindOrCreate("nightjar.discovery", NightjarDiscoveryProperties.class);

@@ -5,6 +5,7 @@
 package dev.nightjar.spring;
 
 import dev.nightjar.Nightjar;
+import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.ApplicationArguments;
 import org.springframework.boot.ApplicationRunner;
@@ -51,6 +52,10 @@ public final class NightjarEmbeddedAutoConfiguration {
             String name = properties.ssl().bundle();
             bundles.getObject()
                     .addBundleUpdateHandler(name, bundle -> embedded.pemFiles().write(name, bundle));
+        } else if (!properties.ssl().bundle().isEmpty()) {
+            LoggerFactory.getLogger(NightjarEmbeddedAutoConfiguration.class)
+                    .warn("nightjar.ssl.bundle is set, but nightjar.embedded.members is not. This instance is a single"
+                            + " member, and shares no locks with other instances");
         }
         return Connection.Embedded.of(instance, properties);
     }

@@ -57,6 +57,16 @@ public record NightjarEmbeddedProperties(
                         + "; the properties are data-directory, members, self, allow-plaintext, flags and enabled");
             }
         }
+        if (binder.bind("nightjar.members", Bindable.listOf(String.class)).isBound()) {
+            throw new IllegalStateException("unknown property nightjar.members; use " + PREFIX + ".members");
+        }
+        if (""
+                .equals(binder.bind(PREFIX + ".members", String.class)
+                        .map(String::strip)
+                        .orElse(null))) {
+            throw new IllegalStateException(
+                    PREFIX + ".members is empty; list the members, or remove it for a single member");
+        }
         if (!binder.bind("nightjar.endpoints", Bindable.listOf(String.class))
                 .orElse(List.of())
                 .isEmpty()) {
@@ -79,6 +89,8 @@ public record NightjarEmbeddedProperties(
     Nightjar start(NightjarProperties properties, Function<String, SslBundle> bundles) {
         if (dataDirectory.isBlank()) {
             throw new IllegalStateException("an embedded member needs " + PREFIX + ".data-directory");
+        } else if (dataDirectory.contains("${")) {
+            throw new IllegalStateException("cannot resolve " + PREFIX + ".data-directory=" + dataDirectory);
         }
         Nightjar.Builder builder = Nightjar.builder()
                 .dataDirectory(Path.of(dataDirectory))

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.spring;
 
+import dev.nightjar.Nightjar;
 import dev.nightjar.junit.NightjarCluster;
 import dev.nightjar.junit.NightjarTest;
 import dev.nightjar.junit.internal.ClassCluster;
@@ -37,11 +38,15 @@ sealed interface TestCluster {
         /** @throws IllegalStateException unless the test has set the endpoints itself */
         void requireEndpoints(Environment environment) {
             if (environment.getProperty(TestClusterProperties.ENDPOINTS, "").isEmpty()) {
-                throw new IllegalStateException("cannot connect the Spring context of " + testClass.getName()
-                        + " to a test cluster: " + reason + ". Declare one cluster for the class, with @NightjarTest"
-                        + " or a static @RegisterExtension field, and use resetBeforeEach to isolate its tests. Without"
-                        + " a configuration import, you can also set nightjar.endpoints with @DynamicPropertySource");
+                throw failure();
             }
+        }
+
+        IllegalStateException failure() {
+            return new IllegalStateException("cannot connect the Spring context of " + testClass.getName()
+                    + " to a test cluster: " + reason + ". Declare one cluster for the class, with @NightjarTest"
+                    + " or a static @RegisterExtension field, and use resetBeforeEach to isolate its tests. Without"
+                    + " a configuration import, you can also set nightjar.endpoints with @DynamicPropertySource");
         }
     }
 
@@ -67,7 +72,8 @@ sealed interface TestCluster {
                         annotatedMethods(testClass).map(method -> "the method " + method.getName()),
                         withEnclosing(testClass)
                                 .flatMap(TestCluster::fields)
-                                .filter(field -> isExtension(field) && !Modifier.isStatic(field.getModifiers()))
+                                .filter(field ->
+                                        isExtension(field.getType()) && !Modifier.isStatic(field.getModifiers()))
                                 .map(field -> "the instance field " + field.getName()))
                 .map(declaration -> "the cluster of " + declaration + " starts after the context");
     }
@@ -83,7 +89,7 @@ sealed interface TestCluster {
             return annotated
                     ? Stream.of("the class " + type.getSimpleName())
                     : fields(type)
-                            .filter(field -> isExtension(field) || field.getType() == NightjarCluster.class)
+                            .filter(field -> isExtension(field.getType()) || isStartedByHand(field))
                             .map(field -> "the field " + field.getName());
         });
     }
@@ -115,8 +121,34 @@ sealed interface TestCluster {
         return fields.stream();
     }
 
+    /** An instance field of the type {@link Nightjar} is usually the context's own embedded member. */
+    private static boolean isStartedByHand(Field field) {
+        return field.getType() == NightjarCluster.class
+                || (field.getType() == Nightjar.class && Modifier.isStatic(field.getModifiers()));
+    }
+
+    /** Fails a test whose instance has an extension in a field of a more general type, which only its value reveals. */
+    static void checkInstance(Object test) {
+        for (Field field : fields(test.getClass()).toList()) {
+            if (!Modifier.isStatic(field.getModifiers())
+                    && Stream.of(field.getAnnotations())
+                            .anyMatch(found ->
+                                    found.annotationType().getSimpleName().equals("RegisterExtension"))) {
+                ReflectionUtils.makeAccessible(field);
+                Object value = ReflectionUtils.getField(field, test);
+                if (value != null && isExtension(value.getClass()) && !isExtension(field.getType())) {
+                    throw new Unwired(
+                                    test.getClass(),
+                                    "the cluster of the instance field " + field.getName()
+                                            + " starts after the context")
+                            .failure();
+                }
+            }
+        }
+    }
+
     /** Compares names, because the class cannot be loaded without JUnit. */
-    private static boolean isExtension(Field field) {
-        return field.getType().getName().equals("dev.nightjar.junit.NightjarExtension");
+    private static boolean isExtension(Class<?> type) {
+        return type.getName().equals("dev.nightjar.junit.NightjarExtension");
     }
 }

@@ -18,7 +18,7 @@ import org.springframework.test.context.TestExecutionListener;
 
 /**
  * Lets test classes share a Spring context only if they share a cluster, and closes the context before the cluster. Fails
- * a context that would use another cluster than its test.
+ * a context that would not use the cluster of its test.
  */
 final class TestContextCaching implements ContextCustomizerFactory, TestExecutionListener {
     /** Customizers are part of the key of Spring's context cache. */
@@ -61,6 +61,13 @@ final class TestContextCaching implements ContextCustomizerFactory, TestExecutio
         return TestClusterProperties.EXTENSION_PRESENT
                 ? TestCluster.of(testClass).map(Customizer::new).orElse(null)
                 : null;
+    }
+
+    @Override
+    public void prepareTestInstance(TestContext test) {
+        if (TestClusterProperties.EXTENSION_PRESENT) {
+            TestCluster.checkInstance(test.getTestInstance());
+        }
     }
 
     @Override

@@ -152,6 +152,8 @@ class ConfigTest {
             nightjar:/app                   | --nightjar.locks.prefix=/app/locks/   | nightjar.locks.prefix
             optional:nightjar:/services/app | --min=1                               | nightjar.discovery.prefix
             nightjar:/app                   | --nightjar.discovery.prefix=/app/all/ | nightjar.discovery.prefix
+            nightjar:/app                   | --nightjar.election.name=/app/leader  | nightjar.election.name
+            optional:nightjar://host:2379   | --min=1                               | is an address
             """)
     void import_of_keys_that_are_not_configuration_is_rejected(
             String imports, String argument, String reason, NightjarCluster cluster) {

@@ -256,6 +256,12 @@ class EmbeddedTest {
         assertThatThrownBy(() -> withVariables(Map.of("NIGHTJAR_EMBEDDED_PEERS", "a,b,c"))
                         .run())
                 .hasStackTraceContaining("unknown property nightjar.embedded.peers");
+        assertThatThrownBy(() -> builder("data").run("--nightjar.members=a,b,c"))
+                .hasStackTraceContaining("unknown property nightjar.members");
+        assertThatThrownBy(() -> builder("data").run("--nightjar.embedded.members=${UNSET_MEMBERS:}"))
+                .hasStackTraceContaining("members is empty");
+        assertThatThrownBy(() -> builder("data").run("--nightjar.embedded.data-directory=${UNSET_DIRECTORY}"))
+                .hasStackTraceContaining("UNSET_DIRECTORY");
         assertThatThrownBy(() -> builder("data").run("--nightjar.endpoints=a:2379"))
                 .hasStackTraceContaining("both nightjar.endpoints and");
         assertThatThrownBy(() -> new SpringApplicationBuilder(Application.class).run("--nightjar.embedded.members=a"))

@@ -6,6 +6,7 @@ package dev.nightjar.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.Nightjar;
 import dev.nightjar.Store;
 import dev.nightjar.junit.NightjarCluster;
 import dev.nightjar.junit.NightjarExtension;
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.extension.Extension;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -107,6 +109,8 @@ class TestWiringTest {
                 OnMethodAndClass.class,
                 OnInheritedMethod.class,
                 InstanceField.class,
+                UntypedInstanceField.class,
+                EmbeddedByHand.class,
                 OnlyNested.class,
                 TwoClusters.class,
                 StartedByHand.class,
@@ -236,6 +240,17 @@ class TestWiringTest {
     static class InstanceField extends Empty {
         @RegisterExtension
         final NightjarExtension nightjar = NightjarExtension.builder().build();
+    }
+
+    @TestPropertySource(properties = {"nightjar.endpoints=unreachable.invalid:1", "nightjar.discovery.enabled=false"})
+    static class UntypedInstanceField extends Empty {
+        @RegisterExtension
+        final Extension nightjar = NightjarExtension.builder().build();
+    }
+
+    static class EmbeddedByHand extends Empty {
+        @AutoClose
+        static final Nightjar SERVER = Nightjar.builder().start();
     }
 
     static class OnlyNested extends Empty {

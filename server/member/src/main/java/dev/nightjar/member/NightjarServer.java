@@ -115,7 +115,8 @@ public final class NightjarServer implements AutoCloseable {
     /**
      * Like {@link #start(ServerConfig)}, but fails if the server is not ready within the timeout.
      *
-     * @param onWait receives the reason each time that the startup has to wait for other members; must not block
+     * @param onWait receives the reason each time that the startup has to wait for other members. If it throws, the startup
+     *     fails with that exception
      */
     public static NightjarServer start(ServerConfig config, Duration timeout, Consumer<String> onWait)
             throws StartupException {

@@ -23,6 +23,7 @@ import dev.nightjar.wire.outbound.SimpleHttpClient.Response;
 import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.ssl.SslContext;
 import java.io.IOException;
+import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -172,6 +173,9 @@ public final class JoinClient {
     }
 
     private static String describe(Throwable failure) {
+        if (failure instanceof UnknownHostException) {
+            return "its name does not resolve";
+        }
         Throwable cause = failure.getCause();
         return cause != null ? describe(cause) : Objects.requireNonNullElse(failure.getMessage(), failure.toString());
     }

@@ -38,7 +38,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs four processes of a service, of which three are members. In each round, a fault hits a member while it holds the
+ * Runs four processes of a service, of which three are members. In each round, a fault hits an instance while it holds the
  * lock. Another instance must get the lock during the fault, and every instance after it.
  */
 @Tag("java-client")
@@ -52,6 +52,7 @@ class EmbeddedRoundsTest {
         PAUSE,
         PARTITION,
         FULL_HEAP,
+        FULL_HEAP_OF_CLIENT,
         DIRECTORY_LOST_WHILE_STOPPED,
         DIRECTORY_LOST_WHILE_RUNNING,
         ROLLING_RESTART
@@ -97,8 +98,8 @@ class EmbeddedRoundsTest {
         Fault[] faults = Fault.values();
         for (int round = 0; round < Integer.getInteger("nightjar.rounds", faults.length); round++) {
             Fault fault = faults[round < faults.length ? round : random.nextInt(faults.length)];
-            Host any = hosts.get(random.nextInt(MEMBERS));
-            Host victim = random.nextBoolean()
+            Host any = hosts.get(fault == Fault.FULL_HEAP_OF_CLIENT ? MEMBERS : random.nextInt(MEMBERS));
+            Host victim = any.index == MEMBERS || random.nextBoolean()
                     ? any
                     : hosts.stream().filter(host -> host.isLeader).findFirst().orElse(any);
             LOG.info("round {}: {} of instance {}; Raft leader: {}", round, fault, victim.index, victim.isLeader);
@@ -141,7 +142,7 @@ class EmbeddedRoundsTest {
                 awaitOthersWorking(victim);
                 links.heal();
             }
-            case FULL_HEAP -> {
+            case FULL_HEAP, FULL_HEAP_OF_CLIENT -> {
                 victim.freed = false;
                 victim.send("fill");
                 Await.until("the heap is free again", TIMEOUT, () -> victim.freed || !victim.isAlive());
