@@ -89,7 +89,7 @@ class StateMemoryTest {
         node.threads.maintenance.execute(resumed::join);
         try {
             var compact = CompactionRequest.newBuilder()
-                    .setRevision(node.state.store.publishedRevision())
+                    .setRevision(cluster.node(leader).state.store.publishedRevision())
                     .build();
             var _ = submit(leader, CommandType.COMPACTION, compact).join();
 
