@@ -13,7 +13,7 @@
   <artifactId>nightjar-published</artifactId>
   <packaging>pom</packaging>
   <name>Nightjar published parent</name>
-  <description>Shared build configuration of the published artifacts. See docs/internals/embedding.md.</description>
+  <description>Shared build configuration of the published artifacts. See docs/internals/libraries.md.</description>
 
   <developers>
     <developer>

@@ -19,11 +19,11 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Runs the example in docs/developing/cluster-in-a-test.md and checks that the document matches it. */
+/** Runs the example in docs/developing/evidence.md and checks that the document matches it. */
 @Timeout(120)
 @Tag("operations")
 class LocalClusterExampleTest {
-    private static final Path DOCUMENT = Path.of("../../docs/developing/cluster-in-a-test.md");
+    private static final Path DOCUMENT = Path.of("../../docs/developing/evidence.md");
     private static final Path SOURCE =
             Path.of("src/test/java", LocalClusterExampleTest.class.getName().replace('.', '/') + ".java");
 

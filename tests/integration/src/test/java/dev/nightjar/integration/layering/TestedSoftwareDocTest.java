@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Checks that docs/reference/tested-software.md states the versions that the tests pin. */
+/** Checks that docs/reference/compatibility.md states the versions that the tests pin. */
 class TestedSoftwareDocTest {
     private static final Path ROOT = Path.of("../..");
 
@@ -46,7 +46,7 @@ class TestedSoftwareDocTest {
                 .matcher(Files.readString(ROOT.resolve(file)));
 
         assertThat(pinned.find()).as("%s pins %s", file, software).isTrue();
-        assertThat(ROOT.resolve("docs/reference/tested-software.md"))
+        assertThat(ROOT.resolve("docs/reference/compatibility.md"))
                 .content()
                 .contains("| %s | %s |".formatted(software, pinned.group(1)));
     }

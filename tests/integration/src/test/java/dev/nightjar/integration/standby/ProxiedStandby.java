@@ -24,7 +24,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * An etcd and its standby behind HAProxy, with the configuration and commands of {@code docs/how-to/standby.md}. One
+ * An etcd and its standby behind HAProxy, with the configuration and commands of {@code docs/operating/standby.md}. One
  * process stands for the three members on each side. Not thread-safe.
  */
 final class ProxiedStandby implements AutoCloseable {
@@ -111,7 +111,7 @@ final class ProxiedStandby implements AutoCloseable {
     /** Returns the first code block of the page that contains {@code text}. */
     private String documented(String text) throws IOException {
         return CODE_BLOCK
-                .matcher(Files.readString(Path.of("../../docs/how-to/standby.md")))
+                .matcher(Files.readString(Path.of("../../docs/operating/standby.md")))
                 .results()
                 .map(block -> block.group(1))
                 .filter(block -> block.contains(text))
