@@ -63,7 +63,7 @@ public class NightjarProcess extends ServerUnderTest {
 
     private final List<String> aotOptions;
 
-    protected NightjarProcess(Path directory, List<String> flags) {
+    public NightjarProcess(Path directory, List<String> flags) {
         this(directory, flags, AotCache.options());
     }
 

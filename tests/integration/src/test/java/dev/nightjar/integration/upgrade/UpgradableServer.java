@@ -18,19 +18,22 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/** A server that runs release 0.3.0 until it is switched to this build. Not thread-safe. */
+/** A server that runs an earlier release until it is switched to this build. Not thread-safe. */
 final class UpgradableServer extends NightjarProcess {
     private static final Path ROOT = ToolCache.module().resolve("../..");
-    private static final Path COMMIT_FILE = ROOT.resolve("build-support/previous-release");
+    private static final Path RELEASES = ROOT.resolve("build-support/previous-releases");
     private static final Duration BUILD_TIMEOUT = Duration.ofMinutes(10);
 
     /** The JVMs here exit before the optimizing compiler has paid for its CPU time. */
     private static final String QUICK_JIT = "-XX:TieredStopAtLevel=1";
 
+    private final String version;
     private boolean upgraded;
 
-    UpgradableServer(Path directory, List<String> flags) {
+    /** Takes a version that {@code build-support/previous-releases} lists. */
+    UpgradableServer(String version, Path directory, List<String> flags) {
         super(directory, flags);
+        this.version = version;
     }
 
     /** Selects the version for subsequent starts. */
@@ -40,12 +43,12 @@ final class UpgradableServer extends NightjarProcess {
 
     @Override
     protected List<String> program() {
-        return upgraded ? super.program() : oldProgram();
+        return upgraded ? super.program() : oldProgram(version);
     }
 
-    /** Returns the command that runs the launcher of 0.3.0, without arguments. */
-    static List<String> oldProgram() {
-        Path release = ToolCache.get("previous-release", List.of(COMMIT_FILE), UpgradableServer::build);
+    /** Returns the command that runs the launcher of a release, without arguments. */
+    static List<String> oldProgram(String version) {
+        Path release = ToolCache.get("release-" + version, List.of(RELEASES), target -> build(version, target));
         return List.of(
                 javaTool("java"),
                 "@" + release.resolve("common.options"),
@@ -57,10 +60,10 @@ final class UpgradableServer extends NightjarProcess {
     }
 
     /** Keeps only the files that run the server, none of which refers to its location. */
-    private static void build(Path target) {
+    private static void build(String version, Path target) {
         try {
             Path sources = Files.createDirectory(target.resolve("sources"));
-            buildJar(sources);
+            buildJar(version, sources);
             for (String name : List.of(
                     "server/launcher/target/dist/nightjar-launcher.jar",
                     "packaging/tree/lib/common.options",
@@ -75,10 +78,12 @@ final class UpgradableServer extends NightjarProcess {
     }
 
     /** Builds the server jar with the release's own POMs and dependencies, without tests. */
-    private static void buildJar(Path sources) {
-        String extract = "set -o pipefail; git archive $(<\"$1\") | tar -xf - -C \"$2\"";
+    private static void buildJar(String version, Path sources) {
+        String extract = "set -o pipefail; git archive $(sed -n \"s/^$1 //p\" \"$2\") | tar -xf - -C \"$3\"";
         var _ = Commands.run(
-                ROOT, BUILD_TIMEOUT, List.of("bash", "-c", extract, "-", COMMIT_FILE.toString(), sources.toString()));
+                ROOT,
+                BUILD_TIMEOUT,
+                List.of("bash", "-c", extract, "-", version, RELEASES.toString(), sources.toString()));
         List<String> command = new ArrayList<>(List.of(
                 sources.resolve("mvnw").toString(),
                 "--batch-mode",

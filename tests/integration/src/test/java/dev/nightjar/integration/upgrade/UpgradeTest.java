@@ -48,9 +48,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
-/** Upgrades from the real release 0.3.0. One class, so that only one test JVM waits for that release to be built. */
+/** Upgrades from the real releases. One class, so that only one test JVM waits for them to be built. */
 @Timeout(900)
 @Tag("operations")
 final class UpgradeTest {
@@ -63,14 +62,21 @@ final class UpgradeTest {
 
     UpgradeTest() throws IOException {}
 
-    @ParameterizedTest(name = "{0} members, killed: {1}, --wal-dir: {2}")
-    @CsvSource({"1, false, false", "1, true, true", "3, false, false", "3, true, false"})
-    void data_directories_open(int members, boolean killed, boolean walDir) {
+    @ParameterizedTest(name = "{0}, {1} members, killed: {2}, --wal-dir: {3}")
+    @CsvSource({
+        "0.3.0, 1, false, false",
+        "0.3.0, 1, true, true",
+        "0.3.0, 3, false, false",
+        "0.3.0, 3, true, false",
+        "0.4.0, 1, false, true",
+        "0.4.0, 3, true, false"
+    })
+    void data_directories_open(String version, int members, boolean killed, boolean walDir) {
         List<String> flags = new ArrayList<>(FLAGS);
         if (walDir) {
             flags.add("--wal-dir=" + directory.resolve("log"));
         }
-        try (Cluster cluster = Cluster.start(UpgradableServer::new, directory, members, flags.toArray(String[]::new))) {
+        try (Cluster cluster = start(version, members, flags)) {
             long lease = populate(cluster.server(0));
             List<Object> before = readState(cluster.server(0), lease);
             List<Member> membership = members(cluster.server(0));
@@ -97,7 +103,7 @@ final class UpgradeTest {
     /** 0.3.0 writes format 1 until a store has times, also when it restores or imports etcd's data. */
     @Test
     void directory_that_was_initialized_but_has_never_had_a_leader_opens() throws IOException {
-        try (Cluster cluster = Cluster.start(UpgradableServer::new, directory, 2)) {
+        try (Cluster cluster = start("0.3.0", 2, List.of())) {
             for (int member = 0; member < 2; member++) {
                 cluster.server(member).kill();
                 Files.move(cluster.server(member).dataDirectory(), directory.resolve("discarded" + member));
@@ -122,9 +128,9 @@ final class UpgradeTest {
         FreshServer.deleteTree(directory);
     }
 
-    @ParameterizedTest(name = "encrypted: {0}")
-    @ValueSource(booleans = {false, true})
-    void archive_is_restored_continued_and_verified(boolean encrypted) throws IOException {
+    @ParameterizedTest(name = "{0}, encrypted: {1}")
+    @CsvSource({"0.3.0, false", "0.3.0, true", "0.4.0, false"})
+    void archive_is_restored_continued_and_verified(String version, boolean encrypted) throws IOException {
         String url = directory.resolve("archive").toUri().toString();
         List<String> key = encrypted
                 ? List.of("--backup-key-file=" + Files.writeString(directory.resolve("key"), "0123456789".repeat(5)))
@@ -132,7 +138,7 @@ final class UpgradeTest {
         List<String> archive = concat(key, url);
         List<String> flags = concat(FLAGS, "--backup-url=" + url, "--backup-interval=100ms");
         flags.addAll(key);
-        try (UpgradableServer server = new UpgradableServer(directory.resolve("source"), flags)) {
+        try (UpgradableServer server = new UpgradableServer(version, directory.resolve("source"), flags)) {
             server.start();
             awaitBackup(server, 1);
             long lease = populate(server);
@@ -144,7 +150,7 @@ final class UpgradeTest {
             assertThat(restore(NightjarProcess.launcherCommand(), archive, lease))
                     .isEqualTo(before);
             if (!encrypted) {
-                assertThat(restore(UpgradableServer.oldProgram(), archive, lease))
+                assertThat(restore(UpgradableServer.oldProgram(version), archive, lease))
                         .isEqualTo(before);
             }
 
@@ -180,9 +186,8 @@ final class UpgradeTest {
 
     /** Restores an archive with {@code program}, and returns the state that this build serves from the result. */
     private List<Object> restore(List<String> program, List<String> archive, long lease) throws IOException {
-        try (UpgradableServer server = new UpgradableServer(Files.createTempDirectory(directory, "restored"), FLAGS)) {
+        try (ServerUnderTest server = new NightjarProcess(Files.createTempDirectory(directory, "restored"), FLAGS)) {
             backup(program, "restore", concat(archive, "--bump-revision=0", "--data-dir=" + server.dataDirectory()));
-            server.setUpgraded(true);
             server.start();
             return readState(server, lease);
         }
@@ -263,7 +268,7 @@ final class UpgradeTest {
 
     @Test
     void member_that_is_upgraded_alone_is_refused_and_can_return() {
-        try (Cluster cluster = Cluster.start(UpgradableServer::new, directory, 3)) {
+        try (Cluster cluster = start("0.3.0", 3, List.of())) {
             UpgradableServer early = server(cluster, 2);
             var _ = early.terminate();
             early.setUpgraded(true);
@@ -279,6 +284,34 @@ final class UpgradeTest {
             cluster.awaitConvergence();
         }
         FreshServer.deleteTree(directory);
+    }
+
+    @Test
+    void members_of_the_last_release_are_upgraded_one_at_a_time() {
+        try (Cluster cluster = start("0.4.0", 3, FLAGS)) {
+            long lease = populate(cluster.server(0));
+            for (int member = 0; member < 3; member++) {
+                UpgradableServer server = server(cluster, member);
+                var _ = server.terminate();
+                server.setUpgraded(true);
+
+                server.start();
+
+                Await.untilSuccess("a write", TIMEOUT, () -> assertWrites(server));
+                List<Object> state = readState(server, lease);
+                assertThat(readState(cluster.server((member + 1) % 3), lease)).isEqualTo(state);
+                assertThat(readState(cluster.server((member + 2) % 3), lease)).isEqualTo(state);
+            }
+        }
+        FreshServer.deleteTree(directory);
+    }
+
+    private Cluster start(String version, int members, List<String> flags) {
+        return Cluster.start(
+                (home, all) -> new UpgradableServer(version, home, all),
+                directory,
+                members,
+                flags.toArray(String[]::new));
     }
 
     private static UpgradableServer server(Cluster cluster, int member) {

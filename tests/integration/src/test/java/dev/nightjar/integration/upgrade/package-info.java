@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** Upgrades from release 0.3.0, which {@code UpgradableServer} builds from the Git history. */
+/** Upgrades from earlier releases, which {@code UpgradableServer} builds from the Git history. */
 @NullMarked
 package dev.nightjar.integration.upgrade;
 
