@@ -365,7 +365,11 @@ public interface Nightjar extends AutoCloseable {
         }
     }
 
-    /** The service that {@code nightjar-embedded} provides. Applications use {@link Builder} instead. */
+    /**
+     * The service that {@code nightjar-embedded} provides. It is not part of the API: applications use {@link Builder}.
+     *
+     * @hidden
+     */
     interface Provider {
         /** Implements {@link Builder#start}, given the server's flags by name. */
         Nightjar start(Map<String, String> flags, Duration startTimeout, Duration requestTimeout);

@@ -52,19 +52,9 @@ public record Subscription(
         }
     }
 
-    /**
-     * Creates a subscription without times and authors.
-     *
-     * @throws IllegalArgumentException if a component is outside its limits
-     */
-    public Subscription(
-            List<KeyRange> ranges, boolean keysOnly, boolean previous, String resumeToken, Duration bookmarkInterval) {
-        this(ranges, keysOnly, previous, resumeToken, bookmarkInterval, false, false);
-    }
-
     /** Subscribes to the keys and values of some ranges, with a snapshot and a bookmark interval of 10 seconds. */
     public static Subscription of(List<KeyRange> ranges) {
-        return new Subscription(ranges, false, false, "", DEFAULT_BOOKMARK_INTERVAL);
+        return new Subscription(ranges, false, false, "", DEFAULT_BOOKMARK_INTERVAL, false, false);
     }
 
     /** Like {@link #of(List)}. */

@@ -97,8 +97,8 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
         this.messages = messages;
         this.subscription = subscription;
         ranges = disjoint(subscription.ranges());
-        var identity =
-                new Subscription(ranges, subscription.keysOnly(), subscription.previous(), "", Duration.ofHours(1));
+        var identity = new Subscription(
+                ranges, subscription.keysOnly(), subscription.previous(), "", Duration.ofHours(1), false, false);
         fingerprint = Hashing.sha256()
                 .hashBytes(messages.subscribe(identity).toByteArray())
                 .asLong();

@@ -122,7 +122,7 @@ public final class SubscribeCommand extends CtlCommand {
                             new dev.nightjar.KeyRange(JavaClient.bytes(range.key()), JavaClient.bytes(range.end())))
                     .toList());
             Duration interval = Objects.requireNonNullElse(bookmarkInterval, defaults.bookmarkInterval());
-            return new Subscription(defaults.ranges(), keysOnly, prevKv, resumeToken, interval);
+            return new Subscription(defaults.ranges(), keysOnly, prevKv, resumeToken, interval, false, false);
         } catch (IllegalArgumentException e) {
             throw CtlException.badArguments(String.valueOf(e.getMessage()));
         }
