@@ -88,6 +88,7 @@
     <junit.version>6.1.3</junit.version>
     <assertj.version>3.27.7</assertj.version>
     <awaitility.version>4.3.0</awaitility.version>
+    <commonmark.version>0.33.0</commonmark.version>
     <archunit.version>1.5.1</archunit.version>
     <jetcd.version>0.8.6</jetcd.version>
     <seata.version>2.5.0</seata.version>

@@ -42,7 +42,7 @@ jobs:
           overwrite: true
           retention-days: 7
 
-  # Only this job can write. It runs neither the build nor its output.
+  # Only this job can write the release. It runs neither the build nor its output.
   publish:
     needs: build
     runs-on: ubuntu-24.04
@@ -69,3 +69,47 @@ jobs:
           podman login --username "$GITHUB_ACTOR" --password-stdin "$REGISTRY" <<<"$GH_TOKEN"
           helm registry login --username "$GITHUB_ACTOR" --password-stdin "$REGISTRY" <<<"$GH_TOKEN"
           packaging/publish "$GITHUB_REPOSITORY" "$REGISTRY" target/platforms/*
+
+  build-site:
+    if: ${{ !contains(github.ref_name, '-') }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    permissions:
+      contents: read
+      pages: read
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
+
+      - id: pages
+        uses: actions/configure-pages@v5
+
+      - run: site/run --build
+        env:
+          SITE_BASE: ${{ steps.pages.outputs.base_path }}
+          SITE_SOURCE_URL: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.ref_name }}
+
+      - uses: actions/upload-pages-artifact@v4
+        with:
+          path: site/target/html
+
+  # The site describes a release only once that release can be downloaded.
+  publish-site:
+    needs: [publish, build-site]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    permissions:
+      pages: write
+      id-token: write
+    environment:
+      name: github-pages
+      url: ${{ steps.deploy.outputs.page_url }}
+    steps:
+      - id: deploy
+        uses: actions/deploy-pages@v4
