@@ -18,7 +18,7 @@ import java.util.zip.CRC32C;
 
 /**
  * The archive of a compacted store with one key that changes in every backup interval. The files are written as
- * {@code docs/reference/backup.md} describes them, because a server would take hours.
+ * {@code docs/internals/backup-format.md} describes them, because a server would take hours.
  */
 final class GeneratedArchive {
     static final ByteString KEY = ByteString.copyFromUtf8("key");

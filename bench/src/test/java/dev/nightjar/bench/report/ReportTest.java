@@ -116,10 +116,10 @@ class ReportTest {
     @Tag("full")
     void published_reports_match_their_raw_results() throws IOException {
         for (String run : List.of("default", "large")) {
-            Path published = Path.of("..", "docs", "performance", run);
+            Path published = Path.of("published", run);
 
             assertThat(Report.write(Results.read(published), directory))
-                    .as("regenerate it with bench/run --report docs/performance/" + run)
+                    .as("regenerate it with bench/run --report bench/published/" + run)
                     .usingCharset(StandardCharsets.UTF_8)
                     .hasSameTextualContentAs(published.resolve("report.md"), StandardCharsets.UTF_8);
         }

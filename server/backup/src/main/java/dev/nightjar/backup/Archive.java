@@ -34,7 +34,7 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads and writes the files of an archive. Their format is described in {@code docs/reference/backup.md}; later
+ * Reads and writes the files of an archive. Their format is described in {@code docs/internals/backup-format.md}; later
  * releases must read it. Thread-safe.
  */
 public final class Archive implements AutoCloseable {
