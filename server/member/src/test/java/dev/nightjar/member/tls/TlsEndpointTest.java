@@ -344,6 +344,24 @@ final class TlsEndpointTest {
         assertThat(client.get(address(), dialer(), "/").get().status()).isEqualTo(200);
     }
 
+    /** The peer checks the certificate's names after the handshake, and then only closes the connection. */
+    @Test
+    void dialer_whose_certificate_is_for_another_host_is_referred_to_the_peers_log() throws Exception {
+        X509Bundle valid = Certificates.server(authority);
+        flags.put("peer-key-file", file("key.pem", valid.getPrivateKeyPEM()));
+        flags.put("peer-cert-file", file("cert.pem", valid.getCertificatePathPEM()));
+        flags.put("peer-trusted-ca-file", file("ca.pem", authority.getCertificatePEM()));
+        serve(ServerConfig.of(flags).peer().tls());
+        X509Bundle other = Certificates.of(authority, "other.invalid");
+        flags.put("peer-key-file", file("other-key.pem", other.getPrivateKeyPEM()));
+        flags.put("peer-cert-file", file("other-cert.pem", other.getCertificatePathPEM()));
+        SimpleHttpClient client = new SimpleHttpClient(loops, Runnable::run, 1024);
+        assertThatThrownBy(() -> client.get(address(), dialer(), "/").get())
+                .rootCause()
+                .hasMessageContaining("rejected this member's certificate");
+        assertThat(log.take()).contains("other.invalid");
+    }
+
     private SslContext dialer() throws Exception {
         return TlsEndpoint.openForPeerHttp(ServerConfig.of(flags).peer().outbound())
                 .clientContext();

@@ -83,7 +83,7 @@ public final class SimpleHttpClient {
                             .addLast(
                                     new HttpClientCodec(),
                                     new HttpObjectAggregator(maxBodyBytes),
-                                    new ResponseHandler(result));
+                                    new ResponseHandler(result, tls != null));
                     if (tls != null) {
                         channel.pipeline().addFirst(TlsHandlers.forClient(tls, channel.alloc(), host, port));
                     }
@@ -95,9 +95,11 @@ public final class SimpleHttpClient {
 
     private static final class ResponseHandler extends SimpleChannelInboundHandler<FullHttpResponse> {
         private final CompletableFuture<Response> result;
+        private final boolean secure;
 
-        ResponseHandler(CompletableFuture<Response> result) {
+        ResponseHandler(CompletableFuture<Response> result, boolean secure) {
             this.result = result;
+            this.secure = secure;
         }
 
         @Override
@@ -110,7 +112,9 @@ public final class SimpleHttpClient {
 
         @Override
         public void channelInactive(ChannelHandlerContext ctx) {
-            result.completeExceptionally(new IOException("the connection was closed without a response"));
+            // A peer verifies the names in a certificate after the handshake, when it can no longer send an alert.
+            String hint = secure ? "; if the peer has rejected this member's certificate, the peer's log says why" : "";
+            result.completeExceptionally(new IOException("the connection was closed without a response" + hint));
         }
 
         @Override
