@@ -25,7 +25,7 @@ x-member: &member
     NIGHTJAR_LISTEN_PEER_URLS: http://0.0.0.0:2380
     NIGHTJAR_LISTEN_METRICS_URLS: http://0.0.0.0:2381
     NIGHTJAR_INITIAL_CLUSTER: m1=http://m1:2380,m2=http://m2:2380,m3=http://m3:2380
-    NIGHTJAR_INITIAL_CLUSTER_STATE: auto # a member whose volume is lost replaces itself
+    NIGHTJAR_INITIAL_CLUSTER_STATE: auto # a member whose volume is lost rejoins automatically
     NIGHTJAR_AUTO_COMPACTION_RETENTION: 1h
 
 services:

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: nightjar
-description: An etcd-compatible key-value store whose members replace themselves
+description: An etcd-compatible key-value store whose members rejoin automatically after losing their data
 type: application
 version: 0.4.0
 appVersion: "0.4.0"

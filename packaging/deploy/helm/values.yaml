@@ -1,5 +1,5 @@
-# The names follow Bitnami's etcd chart. Names that are not listed here are rejected, except in a dependency, whose
-# parent may keep values of its own here: see templates/unknown-values.yaml.
+# The names follow Bitnami's etcd chart. Names that are not listed here are rejected. If this chart is a dependency,
+# the parent chart may keep values of its own here: see templates/unknown-values.yaml.
 
 # The number of voters. Change it with Helm, not with kubectl scale, which does not remove members.
 replicaCount: 3
@@ -12,7 +12,7 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# imageRegistry, imagePullSecrets, defaultStorageClass and storageClass are used.
+# Of the global values, the chart reads imageRegistry, imagePullSecrets, defaultStorageClass and storageClass.
 global: {}
 
 # These three are part of the members' addresses, and cannot change after the installation. Only clusterDomain can be
@@ -29,10 +29,10 @@ auth:
     rootPassword: ""
     existingSecret: ""
     existingSecretPasswordKey: etcd-root-password
-    resetRootPassword: false # sets root's password to the Secret's when a member starts; for a password that was lost
+    resetRootPassword: false # if root's password is lost: resets it to the one in the Secret when a member starts
   # Either existingSecret or certManager enables TLS for clients.
   client:
-    secureTransport: false # fails unless one of them is set
+    secureTransport: false # if true, the chart fails unless existingSecret or certManager is set
     enableAuthentication: false # requires client certificates, issued by the CA in caFilename
     # The certificate must be valid for the Services and for *.FULLNAME-headless.NAMESPACE.svc.CLUSTER_DOMAIN. The
     # chart's hooks also use it as their client certificate.
@@ -42,7 +42,7 @@ auth:
     caFilename: ca.crt # empty for a public CA
     certManager:
       enabled: false
-      issuerRef: {} # such as {kind: ClusterIssuer, name: internal}; by default, a CA of this release
+      issuerRef: {} # such as {kind: ClusterIssuer, name: internal}; by default, the release gets its own CA
       extraDnsNames: []
   # Mutual TLS between members. Without existingSecret or certManager, Helm generates a certificate for ten years.
   peer:
@@ -54,7 +54,7 @@ auth:
     certKeyFilename: tls.key
     caFilename: ca.crt
     certManager:
-      enabled: false # with a CA that is only for the members of this release
+      enabled: false # creates a CA that issues certificates only to the members of this release
 
 autoCompactionMode: periodic
 autoCompactionRetention: 1h
@@ -66,15 +66,15 @@ backup:
   encryptionKeySecret: "" # a Secret with the key backup.key
   interval: 5s
   retention: 7d
-  restore: if-exists # when all voters are empty: never, if-exists or always
-  history: "" # the history to restore, if the log of the first voter asks for one; applies once
+  restore: if-exists # whether to restore the backup when all voters are empty: never, if-exists or always
+  history: "" # which of several histories in the backup to restore, if the first voter's log asks; applies once
   bumpRevision: "" # what a restore adds to the revision; by default, enough to exceed the lost changes
 
 # Makes a new release a read-only standby of an etcd or Nightjar cluster, until it is promoted. Users and passwords come
 # from the source, so auth.rbac must be unset. A standby never restores a backup.
 standby:
   endpoints: [] # the source's client URLs, such as https://etcd-0.etcd:2379
-  existingSecret: "" # the files for TLS to the source
+  existingSecret: "" # a Secret with the TLS files for connecting to the source
   caFilename: ca.crt # empty for a public CA
   certFilename: "" # a client certificate, such as tls.crt
   certKeyFilename: "" # its key, such as tls.key
@@ -103,7 +103,7 @@ readReplicas:
   replicaCount: 0
   resources: {} # by default, those of the voters
   persistence:
-    enabled: true # false turns it off for the replicas only
+    enabled: true # false turns persistence off for the replicas only
 
 service:
   type: ClusterIP
@@ -114,7 +114,7 @@ service:
 pdb:
   create: true
   maxUnavailable: 1
-  minAvailable: "" # takes precedence
+  minAvailable: "" # takes precedence over maxUnavailable
 
 networkPolicy:
   enabled: false
@@ -131,11 +131,11 @@ metrics:
     enabled: false # needs the ServiceMonitor
     additionalLabels: {}
   dashboard:
-    enabled: false # a ConfigMap for Grafana's sidecar; one shows all clusters
+    enabled: false # a ConfigMap for Grafana's sidecar; one dashboard shows all clusters
     labels:
       grafana_dashboard: "1"
 
-# soft prefers a node for each voter, and hard requires it. Both prefer different zones.
+# soft prefers a separate node for each voter, and hard requires one. Both prefer different zones.
 podAntiAffinityPreset: soft
 affinity: {} # a podAntiAffinity here replaces the preset
 topologySpreadConstraints: []
@@ -194,7 +194,7 @@ commonLabels: {}
 podLabels: {}
 podAnnotations: {}
 
-# The Job that removes surplus members. The pod of helm test shares these values.
+# The Job that removes members from the cluster before a scale-down. The pod of helm test shares these values.
 preUpgradeJob:
   podLabels: {}
   podAnnotations: {}

@@ -72,7 +72,7 @@ explain_restart() {
 finish_without_quorum() { # finish_without_quorum REFUSAL_LINE...
   obstacle=$(find_data)
   if [ -z "$obstacle" ]; then
-    echo "The members are empty, so the upgrade may correct the release."
+    echo "The members have no data yet, so the upgrade may proceed without a quorum."
     explain_restart
     exit 0
   fi
@@ -86,7 +86,7 @@ if [ "${INSTALLED_MEMBERS%%,*}" != "$FIRST_MEMBER" ]; then
   sleep 30 # lets new pods start, and bootstrap a cluster if they can
   finish_without_quorum \
     "Cannot change clusterDomain or auth.peer.secureTransport, because members store their peer URLs." \
-    "Keep the values that give ${INSTALLED_MEMBERS%%,*}, or migrate the data to a new release."
+    "Keep the values that produce the installed member list, which starts with ${INSTALLED_MEMBERS%%,*}, or migrate the data to a new release."
 fi
 
 # A removed member of release 0.4.0 closes its ports. This is shorter than its liveness probe takes to restart it.
@@ -116,7 +116,7 @@ while :; do
   fi
   if ! $removed && $overdue; then
     finish_without_quorum \
-      "Cannot remove the surplus members: those that stay need a quorum, and this Job needs their credentials." \
+      "Cannot remove the surplus members: the remaining members must have a quorum, and this Job needs valid credentials for them." \
       "Repair the cluster with an unchanged replicaCount first. A removed member joins again once you delete its pod."
   fi
   sleep 1

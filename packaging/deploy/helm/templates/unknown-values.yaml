@@ -54,12 +54,12 @@ The schema cannot tell the two cases apart, and templates cannot read it, so the
 
 {{- $fullname := include "nightjar.fullname" . }}
 {{- if not (or .Values.fullnameOverride (has $fullname (list .Release.Name (print .Release.Name "-" (include "nightjar.name" .))))) }}
-{{- fail (printf "the parent would not find the Service %s: use a shorter release name without dots, or set %sfullnameOverride=%s if the parent reads it"
+{{- fail (printf "the parent chart would not find the Service %s: use a shorter release name without dots, or set %sfullnameOverride=%s if the parent chart reads that value"
   $fullname $parent $fullname) }}
 {{- end }}
 {{- with get $unknown "service.port" }}
 {{- if ne (int .) (int $.Values.service.ports.client) }}
-{{- fail (printf "the parent connects to %sservice.port: set %sservice.ports.client=%d too" $parent $parent (int .)) }}
+{{- fail (printf "the parent chart connects to %sservice.port: set %sservice.ports.client=%d too" $parent $parent (int .)) }}
 {{- end }}
 {{- end }}
 {{- if ne (get $unknown "containerPorts" | default dict | dig "client" 2379 | int) 2379 }}

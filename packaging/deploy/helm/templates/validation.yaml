@@ -13,7 +13,7 @@
 {{- fail (printf "auth.%s takes either existingSecret or certManager" $use) }}
 {{- end }}
 {{- if and (not $tls.existingSecret) (without (list $tls.certFilename $tls.certKeyFilename $tls.caFilename) "tls.crt" "tls.key" "ca.crt" "") }}
-{{- fail (printf "other file names need auth.%s.existingSecret" $use) }}
+{{- fail (printf "custom certFilename, certKeyFilename and caFilename values need auth.%s.existingSecret" $use) }}
 {{- end }}
 {{- end }}
 {{- if eq (include "nightjar.clientSecret" .) (include "nightjar.peerSecret" .) }}
@@ -32,7 +32,7 @@
 
 {{- with .Values.standby }}
 {{- if and (not .endpoints) (or .existingSecret .certFilename .user) }}
-{{- fail "the other values of standby need standby.endpoints" }}
+{{- fail "standby.existingSecret, certFilename and user need standby.endpoints" }}
 {{- end }}
 {{- if and .endpoints (include "nightjar.authentication" $) }}
 {{- fail "a standby gets its users from the source: set auth.rbac only after the promotion, when you remove standby" }}
@@ -41,7 +41,7 @@
 {{- fail "a standby gets its data from the source, so backup.restore cannot be always" }}
 {{- end }}
 {{- if ne (empty .user) (empty .passwordSecret) }}
-{{- fail "standby.user and standby.passwordSecret need each other" }}
+{{- fail "standby.user and standby.passwordSecret must be set together" }}
 {{- end }}
 {{- if or (ne (empty .certFilename) (empty .certKeyFilename)) (and .certFilename (not .existingSecret)) }}
 {{- fail "a client certificate for the source needs standby.existingSecret, certFilename and certKeyFilename" }}
@@ -53,17 +53,17 @@
 
 {{- with .Values.backup }}
 {{- if and (not .url) (or .existingSecret .encryptionKeySecret (eq .restore "always")) }}
-{{- fail "the backup needs backup.url" }}
+{{- fail "backup.existingSecret, encryptionKeySecret and restore=always need backup.url" }}
 {{- end }}
 {{- if and (or .history (regexMatch "^[0-9]" (toString .bumpRevision))) (or (not .url) (eq .restore "never") $.Values.standby.endpoints) }}
-{{- fail "backup.history and backup.bumpRevision need a release that restores backup.url" }}
+{{- fail "backup.history and backup.bumpRevision apply only to a restore: they need backup.url, a backup.restore other than never, and no standby.endpoints" }}
 {{- end }}
 {{- end }}
 {{- if and (eq .Values.autoCompactionMode "revision") (regexMatch "[hms]" (toString .Values.autoCompactionRetention)) }}
 {{- fail "autoCompactionMode=revision needs a number of revisions in autoCompactionRetention" }}
 {{- end }}
 {{- if and .Values.metrics.prometheusRule.enabled (not .Values.metrics.serviceMonitor.enabled) }}
-{{- fail "the alerts need metrics.serviceMonitor.enabled" }}
+{{- fail "metrics.prometheusRule.enabled needs metrics.serviceMonitor.enabled" }}
 {{- end }}
 
 {{- $flags := print (include "nightjar.flags" (list . "voter")) "\n--initial-cluster-state\n--force-new-cluster" }}
@@ -81,7 +81,7 @@
 {{- /* Without a ready pod, the hook checks that the members are empty. */}}
 {{- if and (not (hasPrefix . (include "nightjar.initialCluster" $))) (include "nightjar.hasReadyPod" $) }}
 {{- fail (print "auth.peer.secureTransport and clusterDomain cannot change, because the members store their peer URLs. "
-  "Keep the values that give " . ", or migrate the data to a new release. To discard all data instead, uninstall the release, "
+  "Keep the values that produce the installed member list, which starts with " . ", or migrate the data to a new release. To discard all data instead, uninstall the release, "
   "run 'kubectl --namespace " $.Release.Namespace " delete pvc --selector " (include "nightjar.selectorOption" $) "', and install it again") }}
 {{- end }}
 {{- else }}

@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Futures complete on callback threads, which may block and may use the store. Requests that are in flight together
  * may be applied in any order. Cancelling a future does not undo a write.
  *
- * <p>At most 128 MiB of requests can be in flight, each counting at least 1 KiB. Further ones fail at once with
- * {@link UnavailableException}; lease renewals have a separate limit.
+ * <p>At most 128 MiB of requests can be in flight, and each request counts as at least 1 KiB. Further requests fail at
+ * once with {@link UnavailableException}; lease renewals have a separate limit.
  */
 public interface AsyncStore {
     /** See {@link Store#get(Bytes)}. */

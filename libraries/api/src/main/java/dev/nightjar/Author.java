@@ -8,7 +8,7 @@ package dev.nightjar;
  * The client or lease that caused a revision. The server determines it; a client cannot choose its author.
  *
  * @param kind the source of the name
- * @param name the name, cut after 240 bytes of UTF-8
+ * @param name the name, truncated to 240 bytes of UTF-8
  */
 public record Author(Kind kind, String name) {
     /** The source of an author's name. */
@@ -21,7 +21,10 @@ public record Author(Kind kind, String name) {
         ADDRESS,
         /** The hexadecimal ID of the lease that expired. */
         LEASE,
-        /** A standby copied the revision from etcd. The name is {@code etcd}, and the time is that of its arrival. */
+        /**
+         * A standby copied the revision from etcd. The name is {@code etcd}, and the revision's time is when it arrived
+         * at the standby.
+         */
         STANDBY,
         /** A kind that is newer than this library. */
         OTHER

@@ -58,7 +58,7 @@ public record Compare(KeyRange range, Field field, Relation relation, long numbe
      */
     public static Compare number(KeyRange range, Field field, Relation relation, long number) {
         if (field == Field.VALUE) {
-            throw new IllegalArgumentException("a value is not a number; use Compare.value");
+            throw new IllegalArgumentException("Field.VALUE is not numeric; use Compare.value");
         }
         return new Compare(range, field, relation, number, Bytes.EMPTY);
     }

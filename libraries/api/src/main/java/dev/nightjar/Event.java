@@ -16,7 +16,7 @@ import java.util.Optional;
  *     been compacted; a {@link LocalCache} always provides it
  * @param time the leader's wall clock at the revision, to the millisecond, if it was {@linkplain Subscription#withTimes
  *     requested}. It does not decrease from one event to the next, except when clocks that were more than two days
- *     ahead are corrected. Empty in a watch, and if etcd wrote or serves the revision
+ *     ahead are corrected. Empty for the events of a watch, if the server is etcd, and for revisions that etcd wrote
  * @param author who caused the revision, if that was {@linkplain Subscription#withAuthors requested} and is known;
  *     empty in the same cases as the time
  */

@@ -51,7 +51,8 @@ public record KeyRange(Bytes key, Bytes end) {
     /**
      * Returns the range from {@code first}, inclusive, to {@code end}, exclusive.
      *
-     * @throws IllegalArgumentException unless {@code end} is greater than {@code first} and than the smallest key
+     * @throws IllegalArgumentException if the range is empty: {@code end} must be greater than both {@code first} and
+     *     the smallest possible key
      */
     public static KeyRange between(Bytes first, Bytes end) {
         Bytes start = from(first).key;

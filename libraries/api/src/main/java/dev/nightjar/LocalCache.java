@@ -53,8 +53,8 @@ public interface LocalCache extends AutoCloseable {
     Snapshot snapshot();
 
     /**
-     * Returns the revision at which the cache equals the store. It also follows writes outside the cached ranges,
-     * within about a second.
+     * Returns the revision at which the cache equals the store. The revision also advances with writes outside the
+     * cached ranges, within about a second.
      */
     default long revision() {
         return snapshot().revision();
@@ -77,8 +77,9 @@ public interface LocalCache extends AutoCloseable {
     Snapshot awaitRevision(long revision, Duration timeout);
 
     /**
-     * Adds a listener. Its first call has the current contents as {@link Event.Type#PUT} events, even if there are
-     * none. Later calls have the changes since, without a gap or a duplicate. Does not wait for the first call.
+     * Adds a listener. Its first call has the current contents as {@link Event.Type#PUT} events, and is made even if
+     * the cache is empty. Later calls have all subsequent changes, without a gap or a duplicate. Does not wait for the
+     * first call.
      *
      * @return a handle that removes the listener
      * @throws IllegalStateException if the cache is closed
@@ -106,7 +107,8 @@ public interface LocalCache extends AutoCloseable {
         RECONNECTING,
         /**
          * The cache no longer changes, because its store was closed ({@link UnavailableException}), permission was
-         * revoked ({@link AuthException}), or of an internal error. Waiting calls and listeners receive the cause.
+         * revoked ({@link AuthException}), or an internal error occurred. Waiting calls and listeners receive the
+         * cause.
          */
         FAILED,
         /** The cache no longer changes, because {@link LocalCache#close} was called. */
@@ -161,8 +163,8 @@ public interface LocalCache extends AutoCloseable {
          * called.
          *
          * @param snapshot the contents after these events; the cache itself may be further ahead
-         * @param events what turns the snapshot of the previous call into this one, in revision order. Each has the
-         *     {@linkplain Event#previous entry that it replaces}, if any. Empty only in the first call
+         * @param events the changes between the snapshot of the previous call and this one, in revision order. Each has
+         *     the {@linkplain Event#previous entry that it replaces}, if any. Empty only in the first call
          */
         void onChange(Snapshot snapshot, List<Event> events);
 

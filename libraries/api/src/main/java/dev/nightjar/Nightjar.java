@@ -70,7 +70,8 @@ public interface Nightjar extends AutoCloseable {
     String memberId();
 
     /**
-     * Returns whether this member currently acts as the leader. The result may be stale, so do not use it as a lock.
+     * Returns whether this member currently acts as the leader. The result may be stale, so do not use it for mutual
+     * exclusion.
      */
     boolean isLeader();
 
@@ -82,7 +83,7 @@ public interface Nightjar extends AutoCloseable {
 
     /**
      * Adds a voting member. Start it next with {@link Builder#join}: it counts towards the quorum from now on. If this
-     * is the only member, its own peer URLs are first updated to those that it was last started with.
+     * is the only member, its own entry in the member list is first updated to the peer URLs of its last start.
      *
      * @return all members; the new one has an empty name
      * @throws InvalidRequestException if the URL is malformed or taken, or this member has no peer port
@@ -144,19 +145,20 @@ public interface Nightjar extends AutoCloseable {
         }
 
         /**
-         * Makes this one instance of a service whose instances form a cluster. Give all of them the same list, and each
-         * its own {@link #dataDirectory}.
+         * Forms a cluster from the instances of a service. Give all instances the same list, and each instance its own
+         * {@link #dataDirectory}.
          *
          * <ul>
          *   <li>An instance runs the member whose entry has its host name or one of its addresses; see also
          *       {@link #self}. An instance that is not listed, or whose member is removed, is a client of the others.
-         *   <li>{@link #start} does not wait for a quorum. Calls of the store do, up to the {@link #requestTimeout}.
-         *   <li>A member with an empty directory replaces its earlier self. A member that fails is started again, and
-         *       watches and caches then resume.
+         *   <li>{@link #start} does not wait for a quorum. Requests to the store wait for one, up to the
+         *       {@link #requestTimeout}.
+         *   <li>A member that starts with an empty directory replaces its old entry in the cluster and joins again. A
+         *       member that fails is started again, and watches and caches then resume.
          *   <li>The defaults are ten minutes of {@linkplain #historyRetention history} and a
          *       {@linkplain #memoryBudgetBytes memory budget} of 64 MiB.
-         *   <li>A member serves the instances that are not listed on the port below its peer port, unless
-         *       {@link #withoutClientPort} is called.
+         *   <li>Instances that are not listed connect to a member's client port, which is its peer port minus one. That
+         *       port is open unless {@link #withoutClientPort} is called.
          *   <li>An address other than loopback needs {@link #peerTls} or {@link #allowPlaintext}.
          * </ul>
          *
@@ -183,7 +185,8 @@ public interface Nightjar extends AutoCloseable {
          *
          * @param certificate the chain of a certificate for this host, valid for both servers and clients
          * @param key its unencrypted private key
-         * @param trusted the authorities of the other instances; any holder of their certificates can change all data
+         * @param trusted the CAs of the other instances' certificates; anyone with a certificate from these CAs can
+         *     change all data
          */
         public Builder peerTls(Path certificate, Path key, Path trusted) {
             return flag("peer-cert-file", certificate.toString())
@@ -192,7 +195,10 @@ public interface Nightjar extends AutoCloseable {
                     .flag("peer-client-cert-auth", "true");
         }
 
-        /** Lets {@link #members} run without TLS beyond loopback. Anyone who reaches the ports can change all data. */
+        /**
+         * Lets {@link #members} run without TLS on addresses other than loopback. Anyone who reaches the ports can
+         * change all data.
+         */
         public Builder allowPlaintext() {
             plaintextAllowed = true;
             return this;
@@ -280,8 +286,9 @@ public interface Nightjar extends AutoCloseable {
         }
 
         /**
-         * Sets how much of the heap the server divides among its memory limits, in bytes: from 40 MiB to the maximum
-         * heap size, which is the default. Network buffers and the key index each get half as much outside the heap.
+         * Sets the heap budget from which the server derives its memory limits, in bytes: from 40 MiB to the maximum
+         * heap size, which is the default. Outside the heap, network buffers and the key index may each use half of
+         * this amount.
          */
         public Builder memoryBudgetBytes(long bytes) {
             return flag("memory-budget-bytes", Long.toString(bytes));
@@ -359,7 +366,7 @@ public interface Nightjar extends AutoCloseable {
 
         private static Duration positive(Duration duration) {
             if (duration.isNegative() || duration.isZero()) {
-                throw new IllegalArgumentException("not positive: " + duration);
+                throw new IllegalArgumentException("the duration must be positive: " + duration);
             }
             return duration;
         }

@@ -104,13 +104,14 @@ public interface Store {
      * Finds the revision that was current at a time: the newest one whose {@linkplain Event#time time} is not after it.
      * A time in the future selects the current revision. Linearizable; needs no permission for any key.
      *
-     * <p>Times come from the leader's clock and have a resolution of one millisecond, which revisions can share.
+     * <p>Times come from the leader's clock and have a resolution of one millisecond, so several revisions can have the
+     * same time.
      *
      * @return a revision for {@link Op.Range#withRevision}
      * @throws CompactedException if the time is before the compacted revision; the message names the oldest available
      *     time
-     * @throws InvalidRequestException if the time is before the first recorded one, or the cluster records no times:
-     *     it is etcd
+     * @throws InvalidRequestException if the time is before the first recorded one, or the cluster is etcd, which
+     *     records no times
      */
     long revisionAt(Instant time);
 
@@ -124,7 +125,7 @@ public interface Store {
     Lease grantLease(Duration ttl);
 
     /**
-     * Renews a lease once. To keep a lease alive, call this about three times per time to live.
+     * Renews a lease once. To keep a lease alive, call this about three times within each TTL.
      *
      * @throws LeaseNotFoundException if the lease has expired or was revoked
      */
@@ -153,7 +154,7 @@ public interface Store {
      * calling thread. Batches are delivered on callback threads, which a subscriber may block.
      *
      * <p>A remote store resumes the watch after a failure of the connection or the member, however long that takes. An
-     * embedded store observes its own member, and delivers no events while that is partitioned from the cluster.
+     * embedded store observes its own member, and delivers no events while that member is partitioned from the cluster.
      *
      * @return a cold publisher that never completes normally. It fails with {@link CompactedException} if history that
      *     the subscriber still needs is gone, {@link AuthException}, {@link InvalidRequestException}, or

@@ -16,7 +16,8 @@ import java.util.Objects;
  * @param keysOnly whether values are omitted
  * @param previous whether events carry the entry that they replace
  * @param resumeToken identifies the copy that the subscriber already has; empty if it needs a snapshot
- * @param bookmarkInterval the time without a message after which a bookmark is sent, from 10 milliseconds to one hour
+ * @param bookmarkInterval how long the subscription may be idle before a bookmark is sent, from 10 milliseconds to one
+ *     hour
  * @param times whether events carry the time of their revision
  * @param authors whether events carry the author of their revision
  */
@@ -96,9 +97,10 @@ public record Subscription(
     }
 
     /**
-     * Continues an earlier subscription without a snapshot. It starts with a reset instead if the token is from another
-     * history, as after a restore, or for other ranges or options; only the bookmark interval, times and authors may
-     * differ. A malformed token fails the subscription with an {@link InvalidRequestException}.
+     * Continues an earlier subscription without a snapshot. The subscription starts with a reset instead if the token
+     * belongs to a different history (for example after a restore), or was issued for other ranges or options; only the
+     * bookmark interval, times and authors may differ. A malformed token fails the subscription with an
+     * {@link InvalidRequestException}.
      *
      * @param token the last {@linkplain SubscriptionMessage#resumeToken resume token} that was applied, or empty
      */
@@ -106,7 +108,9 @@ public record Subscription(
         return new Subscription(ranges, keysOnly, previous, token, bookmarkInterval, times, authors);
     }
 
-    /** Sets the time without a message after which a {@linkplain SubscriptionMessage.Bookmark bookmark} is sent. */
+    /**
+     * Sets how long the subscription may be idle before a {@linkplain SubscriptionMessage.Bookmark bookmark} is sent.
+     */
     public Subscription withBookmarkInterval(Duration interval) {
         return new Subscription(ranges, keysOnly, previous, resumeToken, interval, times, authors);
     }

@@ -12,10 +12,11 @@ import java.util.OptionalLong;
  *
  * <pre>Reset, SnapshotChunk*, Synced, (Changes | Bookmark)*</pre>
  *
- * <p>A subscription that resumes starts with a {@link Bookmark} instead of the first three. If history that the
- * subscriber needs has been compacted, the sequence starts again with a {@link Reset}, at any point.
+ * <p>A subscription that resumes starts with a {@link Bookmark} instead of the reset, the snapshot chunks and
+ * {@link Synced}. If history that the subscriber needs has been compacted, the sequence starts again with a
+ * {@link Reset}, at any point.
  *
- * <p>To expose only consistent states, stage the messages and commit them at each one that has a
+ * <p>To expose only consistent states, buffer the messages, and apply the buffer whenever a message has a
  * {@linkplain #resumeRevision resume revision}. {@link LocalCache} does this.
  */
 public sealed interface SubscriptionMessage {
@@ -34,7 +35,8 @@ public sealed interface SubscriptionMessage {
     }
 
     /**
-     * Announces a snapshot, which replaces everything that the subscriber has, including what it has staged.
+     * Announces a snapshot, which replaces everything that the subscriber has, including the messages that it has
+     * buffered.
      *
      * @param reason for diagnostics; all reasons are handled alike
      */
@@ -45,7 +47,10 @@ public sealed interface SubscriptionMessage {
             INITIAL,
             /** History that the subscriber needs has been compacted. */
             COMPACTED,
-            /** The token is not from this history, as after a restore, or is for other ranges or options. */
+            /**
+             * The token belongs to a different history (for example after a restore), or was issued for other ranges or
+             * options.
+             */
             DIVERGED
         }
 

@@ -33,10 +33,11 @@ public final class AtomicUpdate {
     }
 
     /**
-     * Replaces a value with a function of it, at most once. The key keeps its lease.
+     * Replaces a value with the result of applying a function to it. The update is written at most once. The key keeps
+     * its lease.
      *
-     * @param change receives the current value, if any. It is called again whenever another writer was faster, so it
-     *     should have no side effects. If it throws, nothing is written
+     * @param change receives the current value, if any. It is called again whenever another writer has changed the key
+     *     in the meantime, so it should have no side effects. If it throws, nothing is written
      * @return the entry that was written
      * @throws OutcomeUnknownException if a response was lost, and the key does not show whether the update was applied
      * @throws UnavailableException otherwise, if the connection is suspended for the request timeout or the thread is

@@ -92,7 +92,8 @@ final class Contender {
             throw error;
         }
         if (!responded) {
-            throw new UnavailableException("timed out before the store told who holds \"" + layout.name() + "\"", null);
+            throw new UnavailableException(
+                    "timed out before the store reported the current owner of \"" + layout.name() + "\"", null);
         }
         cleanedUp.await(scheduler, graceEnd - scheduler.nanoTime());
         return false;
@@ -236,7 +237,7 @@ final class Contender {
 
     private void suspectKey() {
         if (!session.lockKeys().suspect(key)) {
-            session.lose("too many writes of lock keys had an unknown outcome");
+            session.lose("too many writes of its lock keys had an unknown outcome");
         }
     }
 }

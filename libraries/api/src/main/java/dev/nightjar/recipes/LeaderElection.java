@@ -18,7 +18,7 @@ import java.util.Optional;
  * Elects the candidate that has waited longest. Compatible with {@code etcdctl elect} and etcd's Election service. A
  * service normally {@linkplain #join joins} once. Each campaign has a {@link Session} of its own. Thread-safe.
  *
- * <p><b>Suspended connection.</b> The leader stays in office, and candidates keep their positions.
+ * <p><b>Suspended connection.</b> The leader remains the leader, and candidates keep their positions in the queue.
  *
  * <p><b>Lost session.</b> The leader is {@linkplain Ownership#onLost notified}, and {@link #campaign} throws. A
  * candidate that has joined queues again with a new session.
@@ -40,14 +40,18 @@ public final class LeaderElection {
     /** The callbacks of a candidate. They alternate, do not overlap, and may use the store. */
     public interface Listener {
         /**
-         * Begins a term, which continues after this returns. It may instead do the leader's work until its thread is
-         * interrupted, at the end of the term. If it throws, the term ends.
+         * Called when this candidate becomes the leader. The method may return at once, and the term continues. It may
+         * also do the leader's work until its thread is interrupted, which happens at the end of the term. If it
+         * throws, the term ends.
          *
          * @throws InterruptedException if it was interrupted
          */
         void onElected(Leadership leadership) throws InterruptedException;
 
-        /** Ends a term, for whatever reason, once {@link #onElected} has returned. Stop the leader's work here. */
+        /**
+         * Called when a term has ended for any reason, after {@link #onElected} has returned. Stop the leader's work
+         * here.
+         */
         void onRevoked();
     }
 
@@ -57,7 +61,7 @@ public final class LeaderElection {
     }
 
     /**
-     * Creates a handle, without a request.
+     * Creates the election object. Sends no request.
      *
      * @param name the keys directly under {@code name/} are reserved for the election
      * @param ttl the time to live of a candidate's session
@@ -118,11 +122,11 @@ public final class LeaderElection {
     }
 
     /**
-     * Campaigns in the background, and again a second after each term or failure, until the handle or the store is
-     * closed. Does not wait for the store; failures are logged.
+     * Campaigns in the background, and campaigns again one second after each term or failure, until the handle or the
+     * store is closed. Does not wait for the store; failures are logged.
      *
      * @return a handle that withdraws the candidate. A leader resigns after {@link Listener#onRevoked} has returned;
-     *     closing waits up to ten seconds for that, unless a callback does it
+     *     closing waits up to ten seconds for that, unless the handle is closed from a callback
      */
     public WatchListener.Registration join(String value, Listener listener) {
         Objects.requireNonNull(listener, "listener");
@@ -175,7 +179,8 @@ public final class LeaderElection {
     }
 
     /**
-     * Follows the leader and its value. An observer may be behind; only {@link Leadership} entitles to act as leader.
+     * Follows the leader and its value. An observer may lag behind, so act as the leader only while you hold a
+     * {@link Leadership}.
      *
      * @return a handle that stops observing
      * @throws UnavailableException if the first read times out

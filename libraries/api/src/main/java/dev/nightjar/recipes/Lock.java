@@ -23,8 +23,8 @@ import java.util.concurrent.TimeUnit;
  * }</pre>
  *
  * <p>Sessions acquire the lock in the order of their requests. It is <b>not reentrant</b>: acquisitions exclude each
- * other even if they share a session, an instance or a thread. A lock that is held or awaited
- * occupies no thread but the caller's. A waiter whose key is deleted queues again.
+ * other even if they share a session, an instance or a thread. Holding or waiting for a lock uses no thread other than
+ * the caller's. A waiter whose key is deleted queues again.
  *
  * <p><b>Suspended connection.</b> The holder keeps the lock and waiters keep their positions.
  *
@@ -36,7 +36,7 @@ public final class Lock {
     private final QueueLayout layout;
 
     /**
-     * Creates a handle, without a request.
+     * Creates the lock object. Sends no request.
      *
      * @param name the keys directly under {@code name/} are reserved for the lock; {@code a} and {@code a/b} are
      *     independent locks
@@ -69,10 +69,12 @@ public final class Lock {
     }
 
     /**
-     * Like {@link #lock}, with a timeout. Takes at most three seconds longer, if the store is slow or unreachable.
+     * Like {@link #lock}, with a timeout. If the store is slow or unreachable, the call may exceed the timeout by up to
+     * three seconds.
      *
      * @param timeout how long to wait for other owners; with zero or less, only a free lock is acquired
-     * @return an empty optional if another contender was still ahead, as far as is known
+     * @return an empty optional if, as far as this client knows, another session or thread still held the lock or was
+     *     ahead in the queue
      * @throws UnavailableException if the store did not respond at all; the attempt is withdrawn
      */
     public Optional<Ownership> tryLock(Duration timeout) throws InterruptedException {

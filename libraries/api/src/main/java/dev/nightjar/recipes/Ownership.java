@@ -44,15 +44,18 @@ public sealed class Ownership implements AutoCloseable permits Leadership {
         return LockKeys.createdAt(key(), token());
     }
 
-    /** Returns whether this is neither released nor known to be lost. Reads the clock, like {@link Session#isValid}. */
+    /**
+     * Returns true if this ownership has not been released and is not known to be lost. Reads the clock, like
+     * {@link Session#isValid}.
+     */
     public boolean isHeld() {
         return !contender.ended().hasFired() && session().isValid();
     }
 
     /**
-     * Calls a listener once, on a thread of its own, if the session ends or the key is deleted before {@link #close};
-     * now, if that has happened. If another client deletes the key or revokes the lease, the next owner may already
-     * have started.
+     * Calls a listener once, on a thread of its own, if the session ends or the key is deleted before {@link #close}.
+     * If that has already happened, the listener is called at once. If another client deletes the key or revokes the
+     * lease, the next owner may already have started.
      *
      * @return a handle that removes the listener
      */

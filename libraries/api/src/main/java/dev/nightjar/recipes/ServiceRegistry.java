@@ -25,8 +25,9 @@ import org.slf4j.LoggerFactory;
  * Registers and finds the live instances of services. Thread-safe.
  *
  * <p>An instance is stored at {@code <prefix><service>/<id>}, in the JSON format of etcd's Go package
- * {@code naming/endpoints}, whose target is {@code <prefix><service>}. An endpoint that Go has registered has the URI
- * {@code http://<Addr>}. Entries that are malformed or have no host, such as Unix sockets, are logged and skipped.
+ * {@code naming/endpoints}, whose target is {@code <prefix><service>}. An endpoint that a Go program has registered has
+ * the URI {@code http://<Addr>}. Entries that are malformed or have no host, such as Unix sockets, are logged and
+ * skipped.
  *
  * <p><b>Suspended connection.</b> Instances stay registered, observers keep their last list, and the methods of this
  * class throw {@link UnavailableException} after the request timeout.
@@ -43,13 +44,13 @@ public final class ServiceRegistry {
     private final Duration ttl;
     private final AtomicBoolean warned = new AtomicBoolean();
 
-    /** Creates a handle with {@link #DEFAULT_PREFIX} and {@link Session#DEFAULT_TTL}. */
+    /** Creates a registry with {@link #DEFAULT_PREFIX} and {@link Session#DEFAULT_TTL}. */
     public ServiceRegistry(Store store) {
         this(store, DEFAULT_PREFIX, Session.DEFAULT_TTL);
     }
 
     /**
-     * Creates a handle, without a request.
+     * Creates a registry. Sends no request.
      *
      * @param prefix the prefix of the keys; unless it is empty, a final slash is added if it is missing
      * @param ttl how long a crashed instance stays registered
@@ -61,11 +62,11 @@ public final class ServiceRegistry {
     }
 
     /**
-     * Registers an instance with a session of its own, and again whenever that is lost or the key is deleted. Returns
-     * once the instance is visible; if it throws, there are no further attempts.
+     * Registers an instance with a session of its own, and registers it again whenever the session is lost or the key
+     * is deleted. Returns once the instance is visible; if it throws, there are no further attempts.
      *
      * <p>This replaces an instance with the same id. To change one without a gap, register the new version and then
-     * close the old handle. While both are open, either may restore the key once it is gone.
+     * close the old handle. While both handles are open, either of them may write the key again if it is deleted.
      *
      * @return a handle that deregisters the instance, and waits up to ten seconds for that
      */

@@ -27,15 +27,15 @@ import org.slf4j.LoggerFactory;
  * A lease that renews itself, at least once a second. Thread-safe.
  *
  * <p><b>Suspended connection.</b> The session stays valid for nine tenths of its time to live, counted from when the
- * last successful renewal was sent. The server counts the whole time, from when it received that renewal. So the
+ * last successful renewal was sent. The server counts the full time to live, from when it received that renewal. So the
  * application learns of a loss before the lease expires, unless its process is paused.
  *
- * <p><b>Lost session.</b> The session is lost when that time has passed, or when the next renewal finds the lease
- * revoked or the store closed. This is final; a {@link SessionSupplier} opens the next one. After the remaining tenth,
- * the session tries to revoke its lease.
+ * <p><b>Lost session.</b> The session is lost when those nine tenths have passed, or when the next renewal finds the
+ * lease revoked or the store closed. This is final; a {@link SessionSupplier} opens the next one. After the remaining
+ * tenth, the session tries to revoke its lease.
  */
 public final class Session implements AutoCloseable {
-    /** Ten seconds, with which a session survives an outage of about seven. */
+    /** The default time to live: ten seconds. With it, a session survives an outage of about seven seconds. */
     public static final Duration DEFAULT_TTL = Duration.ofSeconds(10);
 
     /** How long a caller waits for a release, and beyond the timeout of a tryLock. Enough for a leader election. */
@@ -115,7 +115,7 @@ public final class Session implements AutoCloseable {
                 failure = e; // an unused lease has no keys, and expires
             }
         }
-        throw new UnavailableException("no lease was granted before a timeout or an interrupt", failure);
+        throw new UnavailableException("the request for the session's lease timed out or was interrupted", failure);
     }
 
     /** Returns the store that the session was opened on. */
@@ -142,8 +142,8 @@ public final class Session implements AutoCloseable {
     }
 
     /**
-     * Calls a listener once, on a thread of its own, when the session is lost, or now if it has been. Closing a session
-     * does not lose it.
+     * Calls a listener once, on a thread of its own, when the session is lost, or at once if it is already lost.
+     * Closing a session does not call the listener.
      *
      * @return a handle that removes the listener
      */
@@ -152,8 +152,9 @@ public final class Session implements AutoCloseable {
     }
 
     /**
-     * Revokes the lease, which deletes its keys and releases its locks. Waits at most three seconds, and does not throw:
-     * a lease that cannot be revoked expires. A lost session still gives its holders their time to stop. Idempotent.
+     * Revokes the lease, which deletes its keys and releases its locks. Waits at most three seconds, and does not
+     * throw: a lease that cannot be revoked expires. If the session is already lost, its lease is not revoked early, so
+     * that the holders of its locks have time to stop. Idempotent.
      */
     @Override
     public void close() {

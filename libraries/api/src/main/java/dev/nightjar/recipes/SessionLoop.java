@@ -75,7 +75,7 @@ final class SessionLoop implements WatchListener.Registration {
             if (error instanceof UnavailableException || error instanceof SessionLostException) {
                 LOG.debug("the {} needs a new session", role, error);
             } else if (error != null) {
-                LOG.warn("the {} failed, and starts again", role, error);
+                LOG.warn("the {} failed and is retried with a new session", role, error);
             }
             if (isOver()) {
                 finished.fire();

@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  * Supplies a valid {@link Session} for as long as the application runs: the same one until it is lost, and then a new one.
  * Thread-safe.
  *
- * <p>What was acquired with a lost session stays lost. Ask for the session before each acquisition:
+ * <p>Locks that were acquired with a lost session are not acquired again automatically. Ask for the session before each
+ * acquisition:
  *
  * <pre>{@code
  * try (Ownership held = new Lock(sessions.get(), "locks/report").lock()) { ... }
@@ -33,7 +34,7 @@ public final class SessionSupplier implements Supplier<Session>, AutoCloseable {
     private boolean closed;
 
     /**
-     * Creates a supplier, without a request.
+     * Creates a supplier. Sends no request.
      *
      * @param ttl see {@link Session#open(Store, Duration)}
      * @throws IllegalArgumentException unless {@code ttl} is positive
@@ -64,7 +65,7 @@ public final class SessionSupplier implements Supplier<Session>, AutoCloseable {
         return get(() -> store);
     }
 
-    /** Like {@link #get()}, with another timeout. Takes at most three seconds longer. */
+    /** Like {@link #get()}, with another timeout. The call may exceed the timeout by up to three seconds. */
     public Session get(Duration timeout) {
         long start = scheduler.nanoTime();
         return get(() -> {

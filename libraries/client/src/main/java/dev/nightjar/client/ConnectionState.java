@@ -4,7 +4,10 @@
  */
 package dev.nightjar.client;
 
-/** Whether a {@link NightjarClient} has a working member. Requests can be made in every state but the last. */
+/**
+ * Whether a {@link NightjarClient} is connected to a working member. Requests can be made in every state except
+ * {@link #CLOSED}.
+ */
 public enum ConnectionState {
     /** No member has passed a health check yet. */
     CONNECTING,

@@ -92,7 +92,7 @@ public final class NightjarClient implements AutoCloseable {
 
     /**
      * Adds a listener that receives the current state and then each change. Calls do not overlap, and run on a callback
-     * thread that may block and may use the client. A listener that is 64 changes behind misses some.
+     * thread that may block and may use the client. A listener that falls 64 changes behind misses some of them.
      *
      * @return a handle that removes the listener
      */
@@ -120,8 +120,8 @@ public final class NightjarClient implements AutoCloseable {
 
     /**
      * Closes the connection. Open requests, watches and caches fail with {@link UnavailableException}; leases are not
-     * revoked. Waits up to two seconds for running callbacks and then interrupts them, unless it is called by one.
-     * Idempotent.
+     * revoked. Waits up to two seconds for running callbacks and then interrupts them, unless this method is called
+     * from a callback. Idempotent.
      */
     @Override
     public void close() {
@@ -157,7 +157,7 @@ public final class NightjarClient implements AutoCloseable {
          * host name are tried, in random order.
          *
          * @param endpoints {@code http://host:port}, {@code https://host:port}, or {@code host:port}, which uses TLS if
-         *     any TLS setting is made; each may be a comma-separated list. A URL without a port has 80 or 443
+         *     any TLS setting is made; each may be a comma-separated list. A URL without a port uses port 80 or 443
          * @throws IllegalArgumentException if one contains a user or password; see {@link #login}
          */
         public Builder endpoints(String... endpoints) {
@@ -252,8 +252,8 @@ public final class NightjarClient implements AutoCloseable {
 
         /**
          * Sets how long a health check may take before the client looks for another member; the default is 2 seconds.
-         * Checks are sent at half this interval. A write of 16 KiB or more is not given up before its deadline, because
-         * it may still be uploading.
+         * Checks are sent at half this interval. A write of 16 KiB or more is not abandoned before its deadline,
+         * because it may still be uploading.
          *
          * @throws IllegalArgumentException unless {@code timeout} is between 200 milliseconds and one hour
          */
@@ -286,12 +286,13 @@ public final class NightjarClient implements AutoCloseable {
             for (String text : endpoints) {
                 Endpoint endpoint = Endpoint.parse(text, secure);
                 if (secure && !endpoint.tls()) {
-                    throw new IllegalArgumentException("the client uses TLS, but " + endpoint + " does not");
+                    throw new IllegalArgumentException(
+                            "the client uses TLS, but the endpoint " + endpoint + " does not");
                 }
                 parsed.add(endpoint);
             }
             if (parsed.isEmpty()) {
-                throw new IllegalArgumentException("there is no endpoint");
+                throw new IllegalArgumentException("at least one endpoint is required");
             }
             Collections.shuffle(parsed);
             TlsSource tls = contexts == null

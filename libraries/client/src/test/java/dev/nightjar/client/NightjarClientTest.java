@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 class NightjarClientTest {
     @Test
     void contradictory_or_unusable_settings_are_rejected() throws Exception {
-        assertRejected(NightjarClient.builder().endpoints(""), "no endpoint");
+        assertRejected(NightjarClient.builder().endpoints(""), "at least one endpoint");
         assertRejected(NightjarClient.builder().endpoints("a:1,b"), "bad endpoint \"b\"");
         assertRejected(NightjarClient.builder().endpoints("https://a:1", "http://b:1"), "http://b:1 does not");
         assertRejected(

@@ -68,7 +68,7 @@ record InstanceConfig(
         }
         for (String flag : List.of("name", "initial-cluster", "initial-cluster-state", "initial-advertise-peer-urls")) {
             if (flags.containsKey(flag)) {
-                throw new StartException("the flag -" + flag + " follows from the list of members; remove it", null);
+                throw new StartException("the flag -" + flag + " is derived from the list of members; remove it", null);
             }
         }
         if (members.entries().isEmpty() && !self.isEmpty()) {
@@ -78,11 +78,14 @@ record InstanceConfig(
             throw new StartException("plaintext is allowed between the members, but no members are listed", null);
         }
         if (!members.entries().isEmpty() && flags.containsKey("cert-file")) {
-            throw new StartException("with a list of members, peerTls also secures the client port; remove tls", null);
+            throw new StartException(
+                    "with a list of members, Builder.peerTls also secures the client port; do not call Builder.tls",
+                    null);
         }
         if (!plaintextAllowed && !flags.containsKey(PEER_CERTIFICATE) && isExposed(members, flags)) {
             throw new StartException(
-                    "members beyond loopback need TLS, because anyone who reaches their ports can change all data. Set"
+                    "members with an address other than loopback need TLS, because anyone who reaches"
+                            + " their ports can change all data. Set"
                             + " nightjar.ssl.bundle or call Builder.peerTls. On a trusted network, set"
                             + " nightjar.embedded.allow-plaintext=true or call Builder.allowPlaintext",
                     null);

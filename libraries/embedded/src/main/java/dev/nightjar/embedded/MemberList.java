@@ -25,7 +25,7 @@ record MemberList(List<Entry> entries) {
                 boolean hasPort = address.matches(".*:\\d+");
                 Endpoint parsed = Endpoint.parse(hasPort ? address : address + ":" + DEFAULT_PEER_PORT, false);
                 if (address.contains("/") || parsed.port() < 2) {
-                    throw new IllegalArgumentException("a URL, or no port is left for clients");
+                    throw new IllegalArgumentException("the address is a URL, or its port is below 2");
                 }
                 return new Entry(parsed.host(), parsed.port());
             } catch (IllegalArgumentException e) {
@@ -71,7 +71,7 @@ record MemberList(List<Entry> entries) {
                 if (other.host().equals(entry.host()) && Math.abs(other.peerPort() - entry.peerPort()) < 2) {
                     throw new StartException(
                             "the members " + other + " and " + entry
-                                    + " would use the same port; each needs its peer port and the port below it",
+                                    + " would use the same port; each member needs its peer port and, for clients, the port below it",
                             null);
                 }
             }

@@ -39,6 +39,10 @@ final class MemberRunner {
     /** A client looks for its entry again this often, because DNS may have been out of date. */
     private static final long LOOKUP_INTERVAL_MILLIS = 5000;
 
+    /** Completes the server's advice, which names only the command-line flag. */
+    private static final String FORCE_HINT = "In an application, the flag --force-new-cluster is the property"
+            + " nightjar.embedded.flags.force-new-cluster=true, or Builder.flag(\"force-new-cluster\", \"true\")";
+
     private final InstanceConfig config;
     private final CallbackThreads threads;
     private final Duration requestTimeout;
@@ -140,7 +144,7 @@ final class MemberRunner {
                     return own;
                 } else if (client == null) {
                     LOG.info(
-                            "{} is not one of {}, so this instance is their client",
+                            "{} is not in the list of members {}, so this instance runs as a client of them",
                             config.self().isEmpty() ? "this host" : config.self(),
                             config.members().entries());
                     openClient();
@@ -205,7 +209,11 @@ final class MemberRunner {
     /** An outdated DNS record can give this host the entry of another, whose member then keeps this one waiting. */
     private void onWait(@Nullable Entry own, String why) {
         if (own != null) {
-            reason = why + "; the members are " + config.members().entries();
+            String hint = why.contains("--force-new-cluster") ? ". " + FORCE_HINT : "";
+            if (!hint.isEmpty() && !reason.endsWith(hint)) {
+                LOG.warn(FORCE_HINT);
+            }
+            reason = why + "; the members are " + config.members().entries() + hint;
             started.complete(null);
             try {
                 if (!own.equals(config.findOwnEntry())) {
@@ -226,7 +234,8 @@ final class MemberRunner {
         List<String> unlisted = config.unlistedVoters(server.server().members());
         if (!unlisted.isEmpty()) {
             LOG.warn(
-                    "the voters {} are not in the list of members, but count towards the quorum; list them or remove them",
+                    "the voters {} are not in the list of members, but count towards the quorum; add"
+                            + " them to the list, or remove them from the cluster",
                     unlisted);
         }
     }
@@ -249,7 +258,7 @@ final class MemberRunner {
         if (decision instanceof RestartPolicy.Restart restart) {
             reason = "this member is starting again after a failure: " + describe(failure);
             LOG.warn(
-                    "the member starts again in {} s, after: {}",
+                    "the member has failed and restarts in {} s: {}",
                     restart.delay().toSeconds(),
                     describe(failure));
             boolean closed = threads.awaitClose(restart.delay().toMillis());

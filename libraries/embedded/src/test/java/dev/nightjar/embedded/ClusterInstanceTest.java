@@ -118,10 +118,17 @@ class ClusterInstanceTest {
         assertThat(removed.members()).hasSize(2);
         assertThat(removed.stopped()).isNotDone();
 
-        (removed.equals(third) ? second : third).close();
+        Nightjar lost = removed.equals(third) ? second : third;
+        lost.close();
         eventually()
                 .untilAsserted(() -> assertThat(first.unavailableReason())
                         .hasValueSatisfying(reason -> assertThat(reason).contains("no leader")));
+
+        // An empty replacement cannot join without a quorum, and names the remedy as an application sets it.
+        Nightjar empty = start(builder("empty", members).self(members.get(lost.equals(second) ? 1 : 2)));
+        eventually()
+                .untilAsserted(() -> assertThat(empty.unavailableReason().orElseThrow())
+                        .contains("nightjar.embedded.flags.force-new-cluster=true"));
     }
 
     @Test
@@ -214,7 +221,7 @@ class ClusterInstanceTest {
         List<String> members = freeAddresses(2);
         assertStartFails(builder("a", List.of("a.invalid", "b.invalid")), "need TLS", "allow-plaintext");
         assertStartFails(builder("a", members).flag("listen-peer-urls", "http://0.0.0.0:1"), "need TLS");
-        assertStartFails(builder("a", members).name("a"), "follows from the list");
+        assertStartFails(builder("a", members).name("a"), "is derived from the list");
         assertStartFails(builder("a", List.of()).self("a"), "no members are listed");
         assertStartFails(builder("a", List.of()).allowPlaintext(), "no members are listed");
         assertStartFails(builder("a", List.of()).flag("no-such-flag", "1"), "no-such-flag");

@@ -122,8 +122,9 @@ public abstract sealed class ClusterBuilder<B extends ClusterBuilder<B>>
 
     /**
      * Serves clients over TLS, with the same certificate on all members. The endpoints stay at {@code 127.0.0.1}, so if
-     * the certificate names only other hosts, clients have to override the authority that they verify. The files are in
-     * PEM format; if one is unusable, the start fails with a {@link dev.nightjar.StartException} that names it.
+     * the certificate names only other hosts, clients have to override the host name that they verify (in gRPC, the
+     * authority). The files are in PEM format; if one is unusable, the start fails with a
+     * {@link dev.nightjar.StartException} that names it.
      *
      * @param certFile the certificate, followed by any intermediate certificates
      * @param keyFile its unencrypted private key
@@ -171,7 +172,9 @@ public abstract sealed class ClusterBuilder<B extends ClusterBuilder<B>>
      */
     public final B user(String name, String password, String... prefixes) {
         if (name.equals(ClusterSpec.ROOT)) {
-            throw new IllegalArgumentException("root always exists; set its password with auth() or rootPassword");
+            throw new IllegalArgumentException(
+                    "the user root cannot be added, because it always exists; set its password with"
+                            + " auth() or rootPassword");
         }
         users.put(name, new ClusterSpec.User(name, Objects.requireNonNull(password, "password"), List.of(prefixes)));
         return rootPassword == null ? auth() : self();

@@ -156,19 +156,19 @@ public final class NightjarCluster implements AutoCloseable {
     }
 
     /**
-     * Undoes the injected faults and what clients have done through the API, normally in milliseconds. All members run,
-     * with the first leader; there are no alarms, leases or downgrade; and the keys, the users, the roles and whether
-     * authentication is enabled are as configured.
+     * Undoes the injected faults and what clients have done through the API, normally in milliseconds. Afterwards, all
+     * members run and the initial leader leads again; there are no alarms, leases or downgrade; and the keys, the
+     * users, the roles and whether authentication is enabled are as configured.
      *
      * <p>Endpoints and client connections are preserved. Revisions keep increasing, and open watches see the deletions
      * and then the seed as ordinary events. History is neither erased nor restored after a compaction. If the store has
      * used more than half of its quota, it is compacted and defragmented.
      *
-     * <p>If the member list has changed, the members restart with new data, at the same endpoints and with their first
-     * IDs. Clients then have to reconnect, and find all earlier revisions compacted.
+     * <p>If the member list has changed, the members restart with new data, at the same endpoints and with their
+     * original IDs. Clients then have to reconnect, and find all earlier revisions compacted.
      *
-     * <p>If the Spring Boot starter has connected a test's application to this cluster, its live refresh has applied the
-     * seed when this method returns.
+     * <p>If the Spring Boot starter has connected a test's application to this cluster, the application's configuration
+     * has been refreshed from the seed keys when this method returns.
      */
     public void reset() {
         backend.reset();

@@ -75,10 +75,16 @@ public @interface NightjarTest {
     /** The private key of {@link #certFile}. */
     String keyFile() default "";
 
-    /** The authority that has issued {@link #certFile}. By default that certificate itself. */
+    /**
+     * The certificate of the CA that has issued {@link #certFile}. Defaults to {@link #certFile}, for a self-signed
+     * certificate.
+     */
     String caFile() default "";
 
-    /** The authority of the certificates that clients must present; see {@link ClusterBuilder#clientCertAuth}. */
+    /**
+     * The certificate of the CA that must have issued the clients' certificates; see
+     * {@link ClusterBuilder#clientCertAuth}.
+     */
     String clientCaFile() default "";
 
     /** Whether authentication is enabled; see {@link ClusterBuilder#auth}. Implied by {@link #users}. */

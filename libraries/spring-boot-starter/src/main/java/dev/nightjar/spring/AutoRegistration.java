@@ -107,7 +107,7 @@ final class AutoRegistration implements ServiceRegistry<Registration>, AutoServi
     public synchronized void setStatus(Registration registration, String status) {
         String name = status.toUpperCase(Locale.ROOT);
         if (!STATUSES.contains(name)) {
-            throw new IllegalArgumentException("the status " + status + " is none of " + STATUSES);
+            throw new IllegalArgumentException("the status " + status + " is not one of " + STATUSES);
         }
         if (closed) {
             throw new IllegalStateException("the application is closed");

@@ -37,7 +37,7 @@ final class ClientMetrics implements MeterBinder {
     @Override
     public void bindTo(MeterRegistry registry) {
         Gauge.builder("nightjar.client.connected", connection, it -> it.isConnected() ? 1 : 0)
-                .description("Whether the client has a member that is in contact with a quorum")
+                .description("Whether the client is connected to a member that is in contact with a quorum")
                 .register(registry);
         registries.add(registry);
     }

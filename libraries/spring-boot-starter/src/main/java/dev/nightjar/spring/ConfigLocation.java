@@ -121,8 +121,9 @@ final class ConfigLocation extends ConfigDataResource {
             return;
         }
         if (path.matches("[/\\s]*")) {
-            throw new IllegalArgumentException("cannot import " + declaration() + ", which would be all keys of the"
-                    + " store or namespace; name the prefix of this application, as in nightjar:/config/app/");
+            throw new IllegalArgumentException("cannot import " + declaration()
+                    + ", because that would import all keys of the store or namespace; name the prefix of"
+                    + " this application, as in nightjar:/config/app/");
         }
         if (path.matches("(//)?[\\w.-]+:\\d+([/,].*)?")) {
             throw new IllegalArgumentException("cannot import " + declaration() + ", which is an address; set"

@@ -37,8 +37,8 @@ public final class ElectionCandidate implements SmartLifecycle {
     }
 
     /**
-     * Returns the current term, with its fencing token, or an empty optional unless this instance is the leader. Sends no
-     * request. The process may be paused right afterwards, so protect writes with the term's token or guard.
+     * Returns the current term, with its fencing token, or an empty optional if this instance is not the leader. Sends
+     * no request. The process may be paused right afterwards, so protect writes with the term's token or guard.
      */
     public Optional<Leadership> leadership() {
         return Optional.ofNullable(term).filter(Leadership::isHeld);

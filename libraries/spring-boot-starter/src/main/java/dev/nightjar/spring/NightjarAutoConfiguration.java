@@ -35,7 +35,10 @@ import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.integration.support.locks.LockRegistry;
 
-/** Provides the client and its store, and what the class path allows of health, metrics, locks and live refresh. */
+/**
+ * Provides the client and its store, and also a health indicator, metrics, locks and live refresh if their libraries
+ * are on the class path.
+ */
 @AutoConfiguration(afterName = "org.springframework.cloud.autoconfigure.RefreshAutoConfiguration")
 @EnableConfigurationProperties(NightjarProperties.class)
 public final class NightjarAutoConfiguration {

@@ -20,7 +20,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param instanceId ID of this instance. Defaults to its host and port.
  * @param host Host name or address to register. Defaults to server.address, or else to the first address that is not a
  *     loopback address.
- * @param port Port to register. Defaults to that of the web server.
+ * @param port Port to register. Defaults to the port of the web server.
  * @param secure Whether to register an https URL. Defaults to whether the web server uses TLS.
  * @param metadata Metadata to register.
  */

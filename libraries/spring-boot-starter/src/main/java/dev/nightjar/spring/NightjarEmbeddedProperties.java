@@ -24,7 +24,7 @@ import org.springframework.boot.ssl.SslBundle;
  * @param dataDirectory Directory for the data of this instance. Required.
  * @param members Addresses of the members, as host or host:port. Without them, this instance is a single member.
  * @param self Address of this instance, if it cannot be detected from the host's name and addresses.
- * @param allowPlaintext Whether members beyond loopback may run without nightjar.ssl.bundle.
+ * @param allowPlaintext Whether members with an address other than loopback may run without nightjar.ssl.bundle.
  * @param flags Server flags by name, such as memory-budget-bytes.
  */
 @ConfigurationProperties(NightjarEmbeddedProperties.PREFIX)

@@ -27,8 +27,9 @@ import org.slf4j.LoggerFactory;
 /**
  * A ShedLock provider, for version 6 or 7. Thread-safe.
  *
- * <p>ShedLock's locks last for a given time, even if their process ends. So each has a lease of that length instead of a
- * session, and outlasts an outage. A lock is the key {@code prefix + name}; its value names the process.
+ * <p>ShedLock's locks last for a given time, even if their process ends. So each lock has a lease of that duration
+ * instead of a session, and is not lost during an outage. A lock is the key {@code prefix + name}; its value names the
+ * process.
  */
 public final class NightjarLockProvider implements ExtensibleLockProvider {
     private static final Logger LOG = LoggerFactory.getLogger(NightjarLockProvider.class);
@@ -38,7 +39,7 @@ public final class NightjarLockProvider implements ExtensibleLockProvider {
 
     private final Store store;
 
-    /** Creates a provider, without a request. */
+    /** Creates a provider. Sends no request. */
     public NightjarLockProvider(Store store, String prefix) {
         this.store = store.withNamespace(prefix);
     }

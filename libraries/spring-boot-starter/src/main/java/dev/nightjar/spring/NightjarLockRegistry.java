@@ -28,10 +28,10 @@ import org.springframework.integration.support.locks.LockRegistry;
  * A Spring Integration {@link LockRegistry}, version 6.5 or 7, of {@linkplain dev.nightjar.recipes.Lock locks} that are
  * reentrant for each thread. Thread-safe.
  *
- * <p>If an outage ends the session, waiters and later attempts continue with a new one. A holder has then lost its lock,
- * and gets a {@link ConcurrentModificationException} when it unlocks or locks again, as with Spring's own registries.
- * Locking throws {@link UnavailableException} if it cannot reach the store, except for the methods that wait indefinitely.
- * That may take three seconds longer than was asked for.
+ * <p>If an outage ends the session, waiters and later attempts continue with a new one. A holder has then lost its
+ * lock, and gets a {@link ConcurrentModificationException} when it unlocks or locks again, as with Spring's own
+ * registries. Locking throws {@link UnavailableException} if it cannot reach the store, except for the methods that
+ * wait indefinitely. A call with a timeout may exceed it by up to three seconds.
  */
 public final class NightjarLockRegistry implements LockRegistry {
     private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
@@ -157,7 +157,7 @@ public final class NightjarLockRegistry implements LockRegistry {
 
         @Override
         public Condition newCondition() {
-            throw new UnsupportedOperationException("a distributed lock has no conditions");
+            throw new UnsupportedOperationException("a distributed lock does not support conditions");
         }
     }
 }

@@ -40,7 +40,8 @@ public record NightjarProperties(
     /**
      * The {@code nightjar.ssl.*} properties.
      *
-     * @param bundle Name of the SSL bundle with the trusted certificates and the client certificate, or that of an embedded member.
+     * @param bundle Name of the SSL bundle with the trusted certificates and the certificate of this client or embedded
+     *     member.
      * @param serverName Name that the certificates of servers must have, instead of the host of each endpoint.
      */
     public record Ssl(
@@ -51,7 +52,8 @@ public record NightjarProperties(
      * The {@code nightjar.locks.*} properties.
      *
      * @param prefix Prefix of the keys of the LockProvider and the LockRegistry.
-     * @param ttl How long the election and the locks of the LockRegistry and the SessionSupplier outlive a crashed process.
+     * @param ttl How long a crashed process keeps its leadership, and the locks that it acquired through the
+     *     LockRegistry or the SessionSupplier.
      */
     public record Locks(
             @DefaultValue("/locks/") String prefix,

@@ -18,7 +18,8 @@ import picocli.CommandLine.Spec;
         name = "completion",
         description = {
             "Prints the shell completion script for bash or zsh.",
-            "For nightjar, nightjar ctl and nightjarctl, save it and source the file in ~/.bashrc or ~/.zshrc:",
+            "The script completes nightjar, nightjar ctl and nightjarctl.",
+            "Save it, and source the file in ~/.bashrc or ~/.zshrc:",
             "  nightjar completion bash > ~/.nightjar-completion"
         })
 public final class CompletionCommand implements Runnable {

@@ -136,7 +136,7 @@ public final class Ctl {
                     .print("No connection to " + context.endpoints() + ": is a server running there"
                             + (tls
                                     ? ", and does this client trust its certificate?"
-                                            + " If it rejects the client's certificate, its log says why.\n"
+                                            + " If the server rejects the client's certificate, the server's log says why.\n"
                                     : "? If it uses TLS, prefix the endpoint with https://.\n"));
         }
         return code;

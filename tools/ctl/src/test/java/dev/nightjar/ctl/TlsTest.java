@@ -116,7 +116,8 @@ class TlsTest {
                             "--key=" + key,
                             "--command-timeout=5s"))
                     .isEqualTo(1);
-            assertThat(ctl.err.text()).contains("If it rejects the client's certificate, its log says why.");
+            assertThat(ctl.err.text())
+                    .contains("If the server rejects the client's certificate, the server's log says why.");
         }
     }
 

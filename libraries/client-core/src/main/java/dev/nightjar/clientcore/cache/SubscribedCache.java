@@ -69,7 +69,8 @@ public final class SubscribedCache implements LocalCache {
             Rpc rpc,
             Store store) {
         if (!requested.resumeToken().isEmpty()) {
-            throw new IllegalArgumentException("a cache starts empty, so it cannot resume");
+            throw new IllegalArgumentException(
+                    "a cache starts empty, so its subscription must not have a resume token");
         }
         var subscription = new Subscription(
                 requested.ranges(),

@@ -73,7 +73,7 @@ public final class FailoverRouter implements Router, AutoCloseable {
     private static final Status NO_RESPONSE = Status.DEADLINE_EXCEEDED.withDescription("no response to a health check");
     private static final Status LOST = Status.UNAVAILABLE.withDescription("the connection was lost");
     private static final Status LEFT =
-            Status.UNAVAILABLE.withDescription("the member was unavailable, and the client has left it");
+            Status.UNAVAILABLE.withDescription("the member was unavailable, and the client has disconnected from it");
     private static final Status LEADER_CHANGED = Status.UNAVAILABLE.withDescription("etcdserver: leader changed");
     private static final Status CHANGED_BEHIND_PROXY =
             Status.UNAVAILABLE.withDescription("the server behind the proxy has failed or changed");
@@ -239,7 +239,7 @@ public final class FailoverRouter implements Router, AutoCloseable {
                     }
                 } catch (RuntimeException | OutOfMemoryError e) {
                     if (!Heap.awaitSpaceAfter(e)) {
-                        LOG.error("a health check could not be made", e);
+                        LOG.error("failed to run a health check", e);
                     }
                 }
             }
@@ -340,7 +340,7 @@ public final class FailoverRouter implements Router, AutoCloseable {
         if (members.hasHeader()) {
             if (cluster.hasHeader() && !isSameCluster(members)) {
                 LOG.warn(
-                        "{} belongs to another cluster than before; it was restored, or the endpoints are wrong",
+                        "{} now belongs to a different cluster; either the cluster was restored, or the endpoints are wrong",
                         connection.endpoint());
             }
             if (cluster.hasHeader()
@@ -515,7 +515,8 @@ public final class FailoverRouter implements Router, AutoCloseable {
         if (isLocal(address)
                 && !options.endpoints().contains(endpoint)
                 && !isLocal(Objects.requireNonNull(current).address())) {
-            throw new IllegalArgumentException("a member on another machine advertises a local address");
+            throw new IllegalArgumentException(
+                    "a member on another machine advertises a loopback or wildcard address as its client URL");
         }
         MemberConnection connection = connector.connect(endpoint, address, () -> trouble.offer(true));
         connections.add(connection);

@@ -67,7 +67,8 @@ final class WatchMultiplexer {
     private static final ByteString ZERO = ByteString.copyFrom(new byte[1]);
     private static final String NEEDS_PREFIX =
             "rpc error: code = PermissionDenied desc = etcdserver: permission denied;"
-                    + " behind grpc-proxy, a reliable watch of a key needs permission for it as a prefix";
+                    + " behind grpc-proxy, watching a key needs read permission for all keys with that"
+                    + " key as their prefix";
     private static final Status RESTART = Status.UNAVAILABLE.withDescription("the watcher has to be created again");
     private static final WatchRequest PROGRESS = WatchRequest.newBuilder()
             .setProgressRequest(WatchProgressRequest.getDefaultInstance())

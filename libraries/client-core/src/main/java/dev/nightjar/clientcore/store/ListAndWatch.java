@@ -152,9 +152,9 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
             boolean unused =
                     tryWatch(List.of(new KeyRange(ranges.get(0).key(), Messages.endOf(ranges.get(ranges.size() - 1)))));
         } catch (AuthException e) {
-            throw new AuthException(
-                    e.getMessage() + "; several ranges need permission to read the keys between them too,"
-                            + " because etcd before 3.4.31 or 3.5.13 and grpc-proxy do not report the progress of a watch");
+            throw new AuthException(e.getMessage()
+                    + "; a subscription to several ranges also needs permission to read the keys between them,"
+                    + " because etcd before 3.4.31 or 3.5.13 and grpc-proxy do not report the progress of a watch");
         }
     }
 

@@ -61,7 +61,9 @@ final class Page implements Scan {
                 || read.descending()
                 || read.sort() != Op.Range.Sort.KEY
                 || read.content() == Op.Range.Content.COUNT_ONLY) {
-            throw new IllegalArgumentException("a scan returns all entries in ascending key order");
+            throw new IllegalArgumentException(
+                    "a scan returns all entries in ascending key order, so it cannot have a limit or"
+                            + " another order, or only count");
         }
         PageRange keys = PageRange.of(
                 Messages.wrap(read.range().key()), Messages.wrap(read.range().end()));

@@ -31,7 +31,8 @@ final class Poll {
                 throw new UnavailableException("interrupted while waiting for " + description, null);
             }
             if (System.nanoTime() - deadline > 0) {
-                throw new UnavailableException("waited " + TIMEOUT.toSeconds() + " s for " + description, null);
+                throw new UnavailableException(
+                        "timed out after waiting " + TIMEOUT.toSeconds() + " s for " + description, null);
             }
             LockSupport.parkNanos(INTERVAL_NANOS);
         }

@@ -59,8 +59,8 @@ class ChartTest {
         persistence.storageclass=fast                               | 'persistence.storageclass'
         service.port=2379                                           | 'service.port'
         backup.restore=sometimes                                    | if-exists
-        backup.restore=always                                       | needs backup.url
-        backup.history=a/b/1                                        | need a release that restores
+        backup.restore=always                                       | need backup.url
+        backup.history=a/b/1                                        | apply only to a restore
         auth.rbac.resetRootPassword=true                            | needs the new password
         autoCompactionMode=revision                                 | number of revisions
         auth.client.secureTransport=true                            | client TLS needs
@@ -68,7 +68,7 @@ class ChartTest {
         auth.client.existingSecret=a,auth.peer.existingSecret=a     | different Secrets
         auth.peer.certFilename=cert.pem                             | need auth.peer.existingSecret
         auth.rbac.rootPassword=x,auth.peer.secureTransport=false    | need auth.peer.secureTransport
-        metrics.prometheusRule.enabled=true                         | need metrics.serviceMonitor
+        metrics.prometheusRule.enabled=true                         | needs metrics.serviceMonitor
         extraEnvVars[0].name=ETCD_DATA_DIR                          | the chart sets --data-dir
         extraEnvVars[0].name=NIGHTJAR_FORCE_NEW_CLUSTER             | the chart sets --force-new-cluster
         """)
@@ -83,7 +83,7 @@ class ChartTest {
         standby.endpoints=null           | need standby.endpoints
         auth.rbac.create=true            | gets its users from the source
         backup.restore=always            | cannot be always
-        standby.passwordSecret=          | need each other
+        standby.passwordSecret=          | must be set together
         standby.certKeyFilename=         | a client certificate for the source needs
         auth.peer.secureTransport=false  | needs auth.peer.secureTransport
         """)

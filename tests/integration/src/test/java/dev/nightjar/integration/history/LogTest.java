@@ -271,7 +271,7 @@ class LogTest {
             follow.await(() -> follow.out().endsWith("u/b\n"));
 
             assertThat(follow.out()).containsPattern(":\\S+  - +put u/a\n.*:\\S+  - +put u/b\n");
-            assertThat(follow.err()).contains("authors are hidden");
+            assertThat(follow.err()).contains("authors are shown only");
             assertThat(ctl("log u/ --author root --user root:pw").out()).contains("  root    put u/a");
             assertThat(ctl("log u/ --author root --user ann:pw").err()).startsWith("Error: cannot use --author");
             assertThat(ctl("log --user ann:pw").err()).contains("permission denied");
@@ -302,7 +302,7 @@ class LogTest {
             for (String command : List.of(
                     "log", "log -f", "get a --rev 1m", "watch a --rev 1m", "diff a --from 1m", "revert a --to 1m")) {
                 Run run = RevertTest.ctl(etcd, InputStream.nullInputStream(), command);
-                assertThat(run.err()).as(command).contains("etcd keeps no times");
+                assertThat(run.err()).as(command).contains("does not record the times");
                 assertThat(run.code()).isEqualTo(1);
             }
         }

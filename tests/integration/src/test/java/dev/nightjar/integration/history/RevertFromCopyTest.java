@@ -135,7 +135,7 @@ class RevertFromCopyTest {
                 .hasLineCount(1);
         assertThat(ctl("revert d/ -y --to 1 --from-endpoints=localhost:" + liveServer.clientPort())
                         .err())
-                .contains("is the same cluster");
+                .contains("lead to the same cluster");
         assertThat(ctl("revert d/ -y --to 1 --from-user=root:x").err()).contains("need --from-endpoints");
         assertThat(ctl("revert d/ -y --to 0" + from).err()).contains("--to needs a revision");
         assertThat(live.revision()).isEqualTo(revision);

@@ -105,7 +105,7 @@ abstract class ClientContract {
                 assertThat(store.cache(Subscription.prefix("c")).get("c1")).isPresent();
                 assertThatThrownBy(() -> store.cache(permitted))
                         .hasMessageContaining(
-                                kind.deployment().hasGrpcProxy() ? "as a prefix" : "the keys between them");
+                                kind.deployment().hasGrpcProxy() ? "as their prefix" : "the keys between them");
             }
             assertThatThrownBy(() -> store.cache(Subscription.of(KeyRange.of("a"), KeyRange.of("b"))))
                     .isInstanceOf(AuthException.class);

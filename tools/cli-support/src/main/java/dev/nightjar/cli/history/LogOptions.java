@@ -33,7 +33,7 @@ public final class LogOptions {
     @Option(names = "--limit", paramLabel = "COUNT", description = "List only the newest COUNT matching revisions.")
     private long limit;
 
-    @Option(names = "--diff", description = "List each key, with the difference between its values.")
+    @Option(names = "--diff", description = "List each changed key, with a diff of its old and new value.")
     private boolean diff;
 
     /** @param usageError creates the exception for a message */

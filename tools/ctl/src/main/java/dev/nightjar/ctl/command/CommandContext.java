@@ -128,14 +128,14 @@ public final class CommandContext {
             names = "--max-request-bytes",
             scope = ScopeType.INHERIT,
             paramLabel = "N",
-            description = "Do not send larger requests. Default: the server's limit applies.")
+            description = "Maximum size of a request, in bytes. Default: the server's limit applies.")
     private int maxRequestBytes;
 
     @Option(
             names = "--max-recv-bytes",
             scope = ScopeType.INHERIT,
             paramLabel = "N",
-            description = "Do not accept larger responses. Default: no limit.")
+            description = "Maximum size of a response, in bytes. Default: no limit.")
     private int maxResponseBytes;
 
     @Option(names = "--debug", scope = ScopeType.INHERIT, description = "Print each call on standard error.")

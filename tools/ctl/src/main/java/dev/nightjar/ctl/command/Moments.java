@@ -32,7 +32,9 @@ public final class Moments {
                     "%s %s; the oldest available time is %s, and the oldest revision with a time is %d"
                             .formatted(
                                     Moment.format(time.toEpochMilli()),
-                                    found.getCompacted() ? "has been compacted" : "is before the first recorded time",
+                                    found.getCompacted()
+                                            ? "is in history that has been compacted"
+                                            : "is before the first recorded time",
                                     timeIncluding(found.getOldestTimeMs()),
                                     found.getOldestRevision()));
         }

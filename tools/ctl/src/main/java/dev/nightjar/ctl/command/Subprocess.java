@@ -35,8 +35,8 @@ public final class Subprocess {
             throws IOException, InterruptedException {
         Charset charset = Charset.forName(System.getProperty("sun.jnu.encoding"), StandardCharsets.UTF_8);
         if (!Platform.isWindows() && !charset.newEncoder().canEncode(String.join(" ", arguments))) {
-            throw new IOException(
-                    "the command cannot be encoded as " + charset); // the JDK would substitute question marks
+            throw new IOException("the command has characters that cannot be encoded as "
+                    + charset); // the JDK would substitute question marks
         }
         ProcessBuilder builder = new ProcessBuilder(arguments);
         restoreLocale(builder.environment());

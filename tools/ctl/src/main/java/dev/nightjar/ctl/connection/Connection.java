@@ -113,7 +113,10 @@ public final class Connection implements AutoCloseable {
                 throw e;
             }
             throw new CtlException(
-                    ExitCode.ERROR, "the server knows only revisions: etcd keeps no times or authors", e);
+                    ExitCode.ERROR,
+                    "the server does not record the times or authors of revisions; this is a Nightjar"
+                            + " extension that etcd lacks",
+                    e);
         }
     }
 

@@ -19,10 +19,11 @@ import java.util.List;
 public final class StandbyText {
 
     private static final String DECLARE_STOPPED =
-            "If its machines are gone, declare it stopped: nightjar ctl standby promote --force";
+            "If the source's machines are gone, confirm that it is stopped: nightjar ctl standby promote --force";
 
     private static final String VERIFICATION_WAITING =
-            "waiting, because a hash would pause the source's writes; to run another now: nightjar ctl standby verify";
+            "postponed, because computing a hash would pause the source's writes; to compare"
+                    + " now: nightjar ctl standby verify";
 
     private StandbyText() {}
 
@@ -74,7 +75,7 @@ public final class StandbyText {
             case CLOSED -> "closes connections without a response";
             case UNREACHABLE -> "cannot be reached";
             case REFUSED -> "refuses connections";
-            case OUTCOME_UNSPECIFIED, UNRECOGNIZED -> "has an outcome that this client does not know";
+            case OUTCOME_UNSPECIFIED, UNRECOGNIZED -> "gave a result that this client does not know";
         };
     }
 
@@ -102,7 +103,8 @@ public final class StandbyText {
                 "3. Accept writes here. If a step fails, the fence is lifted and this cluster remains a standby.",
                 "",
                 "Stop the source next. Until then it serves stale reads and renews leases, and others can lift the",
-                "fence, for example with 'etcdctl alarm disarm'. Writes that it accepts then are not copied."));
+                "fence, for example with 'etcdctl alarm disarm'. Writes that the source accepts"
+                        + " after that are not copied."));
         return lines;
     }
 
@@ -117,7 +119,8 @@ public final class StandbyText {
         }
         lines.addAll(List.of(
                 "",
-                "All addresses of the source are tried again first, and a sign of life prevents the promotion"
+                "All addresses of the source are tried again first. If the source may be running,"
+                        + " the promotion is refused"
                         + (status.getState() == State.HALTED ? ", unless the source can be fenced." : "."),
                 "This cluster will accept writes without its source. It may lack:"));
         long known = status.getSourceRevision() - status.getRevision();
@@ -125,12 +128,15 @@ public final class StandbyText {
                 + (known > 0 ? "; the source had reached revision " + status.getSourceRevision() : ""));
         lines.add("- leases without keys, and recent changes to users, roles and passwords");
         if (status.getUnknownTtlLeases() > 0) {
-            lines.add("- the TTL of " + status.getUnknownTtlLeases() + " of its leases, which get one hour");
+            lines.add("- the TTL of " + status.getUnknownTtlLeases()
+                    + " of its leases, which get a TTL of one hour instead");
         }
         lines.addAll(List.of(
                 "",
-                "The revision is raised and all history is compacted, so clients get an error and list again.",
-                "Unless the source is fenced, leases start their full TTL at once, so make sure that no client still uses it.",
+                "The revision is bumped and all history is compacted, so watchers get an error and"
+                        + " list their keys again.",
+                "Unless the source is fenced, leases restart with their full TTL at once, so make"
+                        + " sure that no client still uses the source.",
                 "While --standby-of is set, the source is fenced with a CORRUPT alarm if it is or becomes reachable,",
                 "unless it has another cluster ID."));
         return lines;
@@ -140,9 +146,9 @@ public final class StandbyText {
     public static List<String> detachPlan(StandbyStatus status) {
         List<String> lines = addresses(status);
         lines.addAll(List.of(
-                "This declares the source stopped: " + printable(source(status)),
-                "This cluster will no longer watch or fence it. Held leases (" + status.getHeldLeases()
-                        + ") start their full TTL.",
+                "You confirm that the source is stopped: " + printable(source(status)),
+                "This cluster will no longer monitor or fence the source. The leases whose expiry was suspended ("
+                        + status.getHeldLeases() + ") restart with their full TTL.",
                 "If the source still runs, a client there may keep a lock that another client acquires here."));
         return lines;
     }
@@ -158,11 +164,14 @@ public final class StandbyText {
                 status.getFenced()
                         ? List.of(
                                 "Next: move the clients here and stop all members of the source."
-                                        + (status.getHeldLeases() > 0 ? " Its leases do not expire until then." : ""),
+                                        + (status.getHeldLeases() > 0
+                                                ? " Until then, the leases that were copied from the source do not expire."
+                                                : ""),
                                 DECLARE_STOPPED)
                         : List.of(
                                 "Next: move the clients here, and keep the source stopped.",
-                                "Remove --standby-of once it cannot return; until then it is fenced if it does.");
+                                "Remove --standby-of once the source cannot come back. Until then, this cluster"
+                                        + " fences the source if it does.");
             case DETACHED -> List.of("The source is no longer contacted, and --standby-of can be removed.");
             case BOOTSTRAPPING, FOLLOWING, HALTED, PROMOTING, STATE_UNSPECIFIED, UNRECOGNIZED -> List.of();
         };

@@ -55,7 +55,7 @@ final class TablePrinter extends Printer {
         output.line(UsageRows.summary(response));
         printUsage("PREFIX", UsageRows.prefixes(response));
         if (response.getOmittedPrefixes() > 0) {
-            output.line("Smaller prefixes not listed: " + response.getOmittedPrefixes() + ". The sums include them.");
+            output.line("Smaller prefixes not listed: " + response.getOmittedPrefixes() + ". The totals include them.");
         }
         printUsage("LARGEST KEYS", UsageRows.keys(response.getLargestKeysList()));
         printUsage("MOST REWRITTEN KEYS", UsageRows.keys(response.getMostRewrittenKeysList()));

@@ -30,14 +30,17 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** The {@code standby} commands, a Nightjar extension. */
-@Command(name = "standby", description = "Commands for a cluster that follows another one.")
+@Command(
+        name = "standby",
+        description = "Commands for a standby, which is a read-only cluster that replicates a source cluster.")
 public final class StandbyCommand extends CommandGroup {
 
     @Command(
             name = "status",
             description = {
-                "Shows the state, the source, the lag, and the last revision at which the hashes were equal.",
-                "Exits with 1 if the standby has halted, or if the source has made revisions after the promotion."
+                "Shows the standby's state, source and lag, and the last revision at which both"
+                        + " clusters had the same hash.",
+                "Exits with 1 if the standby has halted, or if the source has accepted writes after the promotion."
             })
     void status() {
         Printer printer = context().printer(Printer.Kind.STANDBY);
@@ -49,7 +52,8 @@ public final class StandbyCommand extends CommandGroup {
                 throw new CtlException(ExitCode.ERROR, "the standby has halted");
             }
             if (!response.getStandby().getConflict().isEmpty()) {
-                throw new CtlException(ExitCode.ERROR, "the source has made revisions that this cluster lacks");
+                throw new CtlException(
+                        ExitCode.ERROR, "the source has accepted writes that this cluster does not have");
             }
         }
     }
@@ -58,7 +62,8 @@ public final class StandbyCommand extends CommandGroup {
             name = "verify",
             description = {
                 "Compares the hashes of the standby and its source now, and shows the status.",
-                "The member of etcd that computes the hash applies no writes for about a second per gigabyte."
+                "If the source is etcd, the member that computes the hash pauses its writes for"
+                        + " about a second per gigabyte."
             })
     void verify() {
         Printer printer = context().printer(Printer.Kind.STANDBY);
@@ -84,8 +89,9 @@ public final class StandbyCommand extends CommandGroup {
             @Mixin Confirmation confirmation,
             @Option(
                             names = "--force",
-                            description = "Promote without the source, which is lost. After a promotion, declare the"
-                                    + " source stopped.")
+                            description =
+                                    "Promote without the source, if the source is lost. On a cluster that is already"
+                                            + " promoted, confirm that the source is stopped for good.")
                     boolean force) {
         CommandContext context = context();
         Printer printer = context.printer(Printer.Kind.STANDBY);
@@ -125,7 +131,8 @@ public final class StandbyCommand extends CommandGroup {
             case PROMOTED -> force && status.getFenced() ? StandbyText.detachPlan(status) : List.of();
             case DETACHED -> List.of();
             case STATE_UNSPECIFIED, UNRECOGNIZED ->
-                throw new CtlException(ExitCode.ERROR, "the standby is in a state that this client does not know");
+                throw new CtlException(
+                        ExitCode.ERROR, "the standby is in a state that this client does not know; use a newer client");
         };
     }
 
@@ -141,7 +148,8 @@ public final class StandbyCommand extends CommandGroup {
                             "the server is etcd or an older Nightjar; select the standby with --endpoints",
                             e);
                 case PERMISSION_DENIED ->
-                    new CtlException(ExitCode.ERROR, RpcErrors.message(e) + "; standby requires the root role", e);
+                    new CtlException(
+                            ExitCode.ERROR, RpcErrors.message(e) + "; the standby commands require the root role", e);
                 default -> e;
             };
         }

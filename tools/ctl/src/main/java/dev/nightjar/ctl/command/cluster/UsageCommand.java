@@ -25,7 +25,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "usage",
         description = {
-            "Shows which prefixes and keys fill the store, with their history, and who uses the memory.",
+            "Shows the prefixes and keys that take the most space, including their history, and"
+                    + " what uses the server's memory.",
             "Requires a Nightjar server, and the root role if authentication is enabled. The scan has no timeout."
         })
 public final class UsageCommand extends CtlCommand {
@@ -53,7 +54,7 @@ public final class UsageCommand extends CtlCommand {
             names = "--separator",
             paramLabel = "BYTE",
             defaultValue = "/",
-            description = "The character that ends a level. Default: ${DEFAULT-VALUE}.")
+            description = "The character that separates the levels of a key. Default: ${DEFAULT-VALUE}.")
     private String separator = "/";
 
     @Override
@@ -81,7 +82,8 @@ public final class UsageCommand extends CtlCommand {
                             "the server cannot report usage; this is a Nightjar extension that etcd lacks",
                             e);
                 case PERMISSION_DENIED ->
-                    new CtlException(ExitCode.ERROR, RpcErrors.message(e) + "; usage requires the root role", e);
+                    new CtlException(
+                            ExitCode.ERROR, RpcErrors.message(e) + "; the usage command requires the root role", e);
                 default -> e;
             };
         }

@@ -82,7 +82,8 @@ final class CopyOptions {
             if (liveRevision <= latest
                     && latest <= liveHistory.currentRevision()
                     && members(live).equals(onCopy(() -> members(copy)))) {
-                throw CtlException.badArguments("--from-endpoints is the same cluster as --endpoints, not a copy");
+                throw CtlException.badArguments(
+                        "--from-endpoints and --endpoints lead to the same cluster; --from-endpoints must name a copy");
             }
             long revision = moment == null ? latest : onCopy(() -> Moments.resolve(moment, copy, context.console()));
             RangeHistory.Keys keys = history.keysAt(revision);

@@ -44,7 +44,8 @@ public final class DiffCommand extends CtlCommand {
             names = "--from",
             paramLabel = "REV|TIME",
             description = "The revision, or a time such as 14:05 or 10m, to start from. Required without"
-                    + " --from-endpoints; with it, this refers to the copy and defaults to its latest state.")
+                    + " --from-endpoints; with that flag, it refers to the copy's history and defaults to"
+                    + " the copy's latest state.")
     private @Nullable Moment from;
 
     @Option(

@@ -47,7 +47,8 @@ public final class LogCommand extends CtlCommand {
 
     @Option(
             names = {"-f", "--follow"},
-            description = "Print new changes until interrupted, after those of --since or --limit, oldest first.")
+            description = "Keep printing new changes until interrupted. Changes selected by --since or --limit"
+                    + " are printed first, oldest first.")
     private boolean follow;
 
     @Override
@@ -118,7 +119,7 @@ public final class LogCommand extends CtlCommand {
                 backlog.forEachOldestFirst(print);
             } catch (IOException | UncheckedIOException e) {
                 throw new CtlException(
-                        ExitCode.IO, "cannot keep the backlog in a temporary file: " + e.getMessage(), e);
+                        ExitCode.IO, "cannot buffer the earlier changes in a temporary file: " + e.getMessage(), e);
             }
         } else {
             start = reader.read(revisions, print);

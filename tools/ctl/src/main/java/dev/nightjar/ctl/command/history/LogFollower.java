@@ -62,7 +62,7 @@ final class LogFollower {
             } catch (UnavailableException e) {
                 if (!interrupted) {
                     interrupted = true;
-                    console.notice("Interrupted (" + e.getMessage() + "); reconnecting.");
+                    console.notice("The stream of changes was interrupted (" + e.getMessage() + "); reconnecting.");
                 }
             } catch (InterruptedException e) {
                 throw CtlException.interrupted(e);
@@ -108,7 +108,7 @@ final class LogFollower {
                     + " may be missing, because the history has been "
                     + (response.getReset().getReason() == Reset.Reason.COMPACTED
                             ? "compacted."
-                            : "replaced, as by a restore."));
+                            : "replaced, for example by a restore."));
         }
         for (Event event : response.getChanges().getEventsList()) {
             if (toSkip > 0) {

@@ -107,7 +107,7 @@ final class LogReader {
     }
 
     private void onAuthorsHidden() {
-        String reason = "authors are hidden without write permission for the whole prefix";
+        String reason = "authors are shown only to users with write permission for the whole prefix";
         if (filter.needsAuthors()) {
             throw new CtlException(ExitCode.ERROR, "cannot use --author: " + reason);
         }

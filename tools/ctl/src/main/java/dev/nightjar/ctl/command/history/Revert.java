@@ -105,10 +105,10 @@ final class Revert implements Closeable {
             String diff = "diff " + Quoted.of(RawText.bytes(prefix));
             if (fromCopy) {
                 print(
-                        "... for all keys, with + and - swapped, run %s with the same --from-* flags and --from %d",
+                        "... to list all keys, run %s with the same --from-* flags and --from %d (it shows + and - swapped)",
                         diff, target.revision());
             } else {
-                print("... for all keys, run: %s --from %d --to %d", diff, base, target.revision());
+                print("... to list all keys, run: %s --from %d --to %d", diff, base, target.revision());
             }
         }
         if (skipped > 0) {
@@ -122,7 +122,10 @@ final class Revert implements Closeable {
         String old = fromCopy ? "revision " + target.revision() + " of the copy" : Long.toString(target.revision());
         print("From revision %d back to %s: %d to put, %d to delete.", base, old, puts, deletes);
         if (leased > 0) {
-            print("Warning: keys with a lease: %d. Reverting those of a lock or an election breaks it.", leased);
+            print(
+                    "Warning: keys with a lease: %d. Reverting a key of a lock or an election breaks"
+                            + " that lock or election.",
+                    leased);
         }
         if (transactions == 1) {
             print("This is one transaction.");
@@ -193,7 +196,8 @@ final class Revert implements Closeable {
                         .toList());
             } catch (StatusRuntimeException e) {
                 String hint = RpcErrors.isTooLarge(e.getStatus())
-                        ? "; pass the server's --max-txn-ops and --max-request-bytes, or raise them"
+                        ? "; set --max-txn-ops and --max-request-bytes to the server's limits, or raise the"
+                                + " limits on the server"
                         : "";
                 String key = Quoted.of(request.getCompare(0).getKey());
                 String reason = RpcErrors.message(e) + hint + "\nStopped at " + key;
@@ -207,7 +211,7 @@ final class Revert implements Closeable {
     private void requireComplete() {
         if (written < puts + deletes) {
             String flags = prefix == null ? "--overwrite" : "--overwrite and --exclude";
-            String reason = denied ? "permission denied" : "some keys were left; see " + flags;
+            String reason = denied ? "permission denied" : "some keys were not reverted; see " + flags;
             String retry = denied ? "as a user with write permission for the denied keys" : "for a new plan";
             throw new CtlException(ExitCode.ERROR, incomplete(reason, retry, written > 0));
         }

@@ -46,10 +46,11 @@ public final class RevertCommand extends CtlCommand {
             names = "--to",
             paramLabel = "REV|TIME",
             description = "The revision, or a time such as 14:05 or 10m, whose state to restore. Required without"
-                    + " --from-endpoints; with it, this refers to the copy and defaults to its latest state.")
+                    + " --from-endpoints; with that flag, it refers to the copy's history and defaults to"
+                    + " the copy's latest state.")
     private @Nullable Moment to;
 
-    @Option(names = "--keys", description = "Revert exactly the keys that are the arguments, instead of a prefix.")
+    @Option(names = "--keys", description = "Treat the arguments as individual keys instead of a prefix.")
     private boolean keys;
 
     @Mixin
@@ -63,7 +64,8 @@ public final class RevertCommand extends CtlCommand {
 
     @Option(
             names = "--overwrite",
-            description = "Also write keys that change after the plan is made, and values near the request limit.")
+            description = "Write unconditionally: also revert keys that change after the plan is made, and"
+                    + " values too large for a conditional write.")
     private boolean overwrite;
 
     @Option(

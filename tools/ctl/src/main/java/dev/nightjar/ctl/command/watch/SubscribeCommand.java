@@ -76,13 +76,14 @@ public final class SubscribeCommand extends CtlCommand {
     @Option(
             names = "--resume-token",
             paramLabel = "TOKEN",
-            description = "Continue after the response with this token, which -w json and -w fields print.")
+            description =
+                    "Resume after the response that had this token. Tokens are printed with -w json and -w fields.")
     private String resumeToken = "";
 
     @Option(
             names = "--bookmark-interval",
             paramLabel = "TIME",
-            description = "Print the current revision after this time without changes, from 10ms to 1h.")
+            description = "Print the current revision whenever nothing has changed for this long (10ms to 1h).")
     private @Nullable Duration bookmarkInterval;
 
     @Override
