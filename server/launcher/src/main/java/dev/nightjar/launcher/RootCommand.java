@@ -40,7 +40,14 @@ final class RootCommand extends Subcommand {
     private static final String OPTION_FIRST =
             "Options follow the command, as in 'nightjar snapshot status FILE -w table'.";
     private static final String NO_PROXY =
-            "Nightjar has no built-in proxy. Connect clients directly, or run etcd's in front of it.";
+            "Nightjar has no built-in proxy. Connect clients directly, or run etcd's proxy in front of" + " Nightjar.";
+
+    private static final String NO_START_COMMAND =
+            "The server starts without a command: run 'nightjar', followed by any server flags.";
+
+    /** The commands with which other programs start their servers. */
+    private static final List<String> START_WORDS =
+            List.of("start", "run", "serve", "server", "up", "launch", "daemon", "agent", "etcd");
 
     /** Commands of the client that are likely to be typed without {@code ctl}. */
     private static final List<String> CLIENT_COMMANDS = List.of(
@@ -108,6 +115,7 @@ final class RootCommand extends Subcommand {
     private static Map<String, String> hints() {
         Map<String, String> hints = new HashMap<>(RemovedCommands.hints("nightjar"));
         CLIENT_COMMANDS.forEach(name -> hints.put("nightjar " + name, "Did you mean 'nightjar ctl " + name + "'?"));
+        START_WORDS.forEach(name -> hints.put("nightjar " + name, NO_START_COMMAND));
         hints.put("nightjar undo", "Did you mean 'nightjar ctl revert'?");
         hints.put("nightjar history", "Did you mean 'nightjar ctl log'?");
         hints.put("nightjar --endpoints", "That is a flag of the client: 'nightjar ctl --endpoints=...'.");

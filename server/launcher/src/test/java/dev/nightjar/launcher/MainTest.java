@@ -80,6 +80,8 @@ class MainTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
+    start                                | 1 | The server starts without a command
+    serve --data-dir=d                   | 1 | The server starts without a command
     verison                              | 1 | Did you mean 'version'?
     clt get a                            | 1 | Did you mean 'ctl'?
     help snapshots                       | 1 | Did you mean 'snapshot'?

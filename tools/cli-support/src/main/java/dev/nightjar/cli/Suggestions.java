@@ -18,7 +18,10 @@ final class Suggestions {
     private static final int MAX_SUGGESTIONS = 3;
     private static final int MAX_EDITS = 2;
 
-    /** Shorter names tolerate only one edit, and do not match in the middle of another name. */
+    /** Shorter words tolerate only one edit: two edits turn "start" into "store". */
+    private static final int MIN_LENGTH_FOR_MAX_EDITS = 7;
+
+    /** Shorter names begin too many unrelated words, as "log" does "login". */
     private static final int LONG_NAME_LENGTH = 5;
 
     private Suggestions() {}
@@ -27,13 +30,13 @@ final class Suggestions {
     static List<String> closest(String typed, Collection<String> names) {
         String word = normalize(typed);
         List<String> matches = List.of();
-        int maxEdits = word.length() < LONG_NAME_LENGTH ? 1 : MAX_EDITS;
+        int maxEdits = word.length() < MIN_LENGTH_FOR_MAX_EDITS ? 1 : MAX_EDITS;
         for (int edits = 0; edits <= maxEdits && matches.isEmpty(); edits++) {
             matches = withinEdits(word, names, edits);
         }
         if (matches.isEmpty()) {
             matches = names.stream()
-                    .filter(name -> isPartOf(word, normalize(name)) || isPartOf(normalize(name), word))
+                    .filter(name -> abbreviates(word, normalize(name)) || isLongerFormOf(word, normalize(name)))
                     .sorted(Comparator.comparingInt(
                             name -> Math.abs(normalize(name).length() - word.length())))
                     .toList();
@@ -45,8 +48,19 @@ final class Suggestions {
         return name.replaceFirst("^-+", "").replace('_', '-').toLowerCase(Locale.ROOT);
     }
 
-    private static boolean isPartOf(String part, String whole) {
-        return part.length() < LONG_NAME_LENGTH ? part.length() > 1 && whole.startsWith(part) : whole.contains(part);
+    private static boolean abbreviates(String word, String name) {
+        return word.length() < LONG_NAME_LENGTH
+                ? word.length() > 1 && name.startsWith(word)
+                : containsAtWordStart(name, word);
+    }
+
+    private static boolean isLongerFormOf(String word, String name) {
+        return name.length() >= LONG_NAME_LENGTH && containsAtWordStart(word, name);
+    }
+
+    /** Words are separated by dashes, so "lease" is not found in "release". */
+    private static boolean containsAtWordStart(String whole, String part) {
+        return ("-" + whole).contains("-" + part);
     }
 
     private static List<String> withinEdits(String word, Collection<String> names, int edits) {

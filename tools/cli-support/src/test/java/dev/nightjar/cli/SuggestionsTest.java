@@ -16,6 +16,9 @@ class SuggestionsTest {
             "put",
             "get",
             "del",
+            "log",
+            "store",
+            "defrag",
             "lease",
             "watch",
             "watchers",
@@ -35,7 +38,7 @@ class SuggestionsTest {
         PUT                         | put
         laese                       | lease
         wathcer                     | watchers
-        delete                      | del
+        defragment                  | defrag
         compact                     | compaction
         -data_dir                   | --data-dir
         --datadir                   | --data-dir
@@ -48,7 +51,8 @@ class SuggestionsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "--", "-x", "w", "foo", "frobnicate", "--colour"})
+    @ValueSource(
+            strings = {"", "--", "-x", "w", "foo", "frobnicate", "--colour", "start", "login", "leader", "datastore"})
     void unrelated_word_has_no_suggestion(String typed) {
         assertThat(Suggestions.closest(typed, NAMES)).isEmpty();
     }

@@ -128,7 +128,7 @@ final class RootCommand extends CommandGroup {
         add.accept("dev-cluster", "Did you mean 'nightjar dev-cluster'?");
         add.accept("defrag --data-dir", "Only a running server can be defragmented; select it with --endpoints.");
         add.accept("set,mk,update", "Did you mean 'put'?");
-        add.accept("rm,remove", "Did you mean 'del'?");
+        add.accept("rm,remove,delete", "Did you mean 'del'?");
         add.accept("undo,rollback", "Did you mean 'revert'?");
         add.accept("history,changes,blame", "Did you mean 'log'?");
         add.accept("ls,list,keys", "To list keys, use 'nightjar ctl get --prefix --keys-only PREFIX'.");

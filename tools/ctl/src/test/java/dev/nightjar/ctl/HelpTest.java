@@ -33,6 +33,7 @@ class HelpTest {
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
         pt a b                          | Did you mean 'put'?
+        delete a                        | Did you mean 'del'?
         gte lock                        | Did you mean 'get'?
         lease grnt 5                    | Did you mean 'grant'?
         help member lsit                | Did you mean 'list'?
