@@ -25,7 +25,7 @@ curl() {
     silent:*) return 7 ;;
     *:livez | ready:* | old:*) echo ok && return ;;
     stuck:*) return 28 ;;
-    empty:*) echo "this member is empty: joining needs a quorum" ;;
+    empty:*) echo "this member is empty: this member can join only a cluster that has a quorum" ;;
     bootstrapping:*) echo "this member is empty: bootstrapping the cluster" ;;
     removed:*) echo "this member was removed" ;;
   esac

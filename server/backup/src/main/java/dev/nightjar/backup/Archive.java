@@ -317,8 +317,9 @@ public final class Archive implements AutoCloseable {
             String problem = key == null
                     ? "is encrypted; pass its key with --backup-key-file"
                     : upload.keyId() == 0
-                            ? "is not encrypted; to accept that, add --backup-old-key-files=" + NO_KEY
-                            : "is encrypted with another key: its ID is %08x, not %08x; add it to --backup-old-key-files"
+                            ? "is not encrypted; to accept unencrypted files, add --backup-old-key-files=" + NO_KEY
+                            : ("is encrypted with another key (key ID %08x, not %08x); add the file of that key to"
+                                            + " --backup-old-key-files")
                                     .formatted(upload.keyId(), keyId());
             throw new IOException("the backup of " + upload.describe() + " " + problem);
         }

@@ -183,8 +183,8 @@ public final class ArchiveLog {
         public void onGap(long from, long to) throws IOException {
             flush();
             String range = from == to ? "revision " + to : "revisions " + from + " to " + to;
-            listener.onWarning(
-                    "the backup lacks the history of " + range + "; only changes that remain in a base are listed");
+            listener.onWarning("the backup lacks the history of " + range
+                    + "; for this range, only the changes that a base backup still contains are listed");
         }
     }
 }

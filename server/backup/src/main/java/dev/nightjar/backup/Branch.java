@@ -270,12 +270,12 @@ public final class Branch {
                 .orElse(null);
         if (lastGood != null) {
             throw new IOException("the backup has a gap before " + target + "; the last good point is "
-                    + lastGood.describe() + ", which --at=" + lastGood.revision() + " restores"
-                    + (next == null ? "" : ", and the next one is " + next));
+                    + lastGood.describe() + "; use --at=" + lastGood.revision() + " to restore it"
+                    + (next == null ? "" : ". The next good point is " + next));
         }
         throw new IOException(
                 next == null
-                        ? "the backup has no intact base before " + target
+                        ? "the backup has no intact base backup before " + target
                         : "the backup does not reach back to " + target + "; it starts at " + next);
     }
 }

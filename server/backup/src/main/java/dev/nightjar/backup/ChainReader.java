@@ -86,7 +86,7 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
             if (upload.to() > indexBeforeTarget && target.excludes(record, revision)) {
                 if (target.revision() > revision) {
                     throw new IOException(
-                            "revision " + target.revision() + " has never existed: a restore has raised revision "
+                            "revision " + target.revision() + " has never existed: a restore bumped the revision from "
                                     + revision + " to " + record.revision());
                 }
                 checkRemainingRecords(file);
@@ -102,7 +102,7 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
         if (record.kind() == BackupRecord.Kind.RAISE) {
             hash = null; // its revision is compacted now
         } else if (record.revision() > revision + 1) {
-            throw new DamagedFileException(part, "does not continue revision " + revision);
+            throw new DamagedFileException(part, "does not start directly after revision " + revision);
         }
         revision = Math.max(revision, record.revision());
         millis = record.stamp().millis();
@@ -124,8 +124,9 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
      */
     private void requireCredibleTime(long nextMillis) throws IOException {
         if (target.isTime() && isClockBehind) {
-            throw target.ambiguous("revision " + revision + " has an earlier time than a change before it, of "
-                    + Upload.formatTime(latestMillis));
+            throw target.ambiguous(
+                    "revision " + revision + " has an earlier time than a preceding change, which was made at "
+                            + Upload.formatTime(latestMillis));
         } else if (target.isTime() && target.isInFuture(nextMillis)) {
             throw target.ambiguous(
                     "the change after revision " + revision + " has the time " + Upload.formatTime(nextMillis));
@@ -177,7 +178,8 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
         Content content = download.await();
         onRead.accept(download.bytes());
         if (finished != null && !content.lineage().contains(finished.part().upload())) {
-            throw new DamagedFileException(content.part(), "belongs to another branch than the file before it");
+            throw new DamagedFileException(
+                    content.part(), "belongs to a different branch of the history than the preceding file");
         }
         Archive.Body body = archive.decrypt(content);
         return new OpenFile(content, body, check == null ? new DigestCheck(body.digests(), List.of(digest)) : check);

@@ -51,10 +51,10 @@ final class DigestCheck {
     /** Returns the digest at the end of the upload. */
     int finish(Upload.Part last) throws DamagedFileException {
         if (digest != HistoryDigest.NONE && digest != end) {
-            throw new DamagedFileException(last, "does not hold the changes that the server has applied");
+            throw new DamagedFileException(last, "does not contain the changes that the server applied");
         }
         if (!unreached.isEmpty()) {
-            throw new DamagedFileException(last, "continues another history than the files before it");
+            throw new DamagedFileException(last, "belongs to a different history than the preceding files");
         }
         return end;
     }

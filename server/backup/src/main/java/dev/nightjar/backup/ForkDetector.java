@@ -190,7 +190,8 @@ final class ForkDetector {
                             .addKeyValue("backup-url", archive.url().toString())
                             .addKeyValue("error", error())
                             .log(
-                                    "the backup has forked; if both sides have changes, a restore must be told which one to take");
+                                    "the backup has forked, because another server also writes to the archive; if both have"
+                                            + " changes, a restore must select one history");
                 }
                 return true;
             }

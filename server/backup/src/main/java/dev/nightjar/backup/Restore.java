@@ -234,9 +234,9 @@ public final class Restore {
                 .filter(upload -> !archive.canRead(upload))
                 .findFirst()
                 .ifPresent(upload -> listener.onWarning("the files up to " + upload.describe()
-                        + " have another key, and only their checksums were verified"));
+                        + " are encrypted with a key that was not given, so only their checksums were verified"));
         if (!damaged.isEmpty()) {
-            throw new IOException(result.describe() + " can be restored, but not all earlier points: "
+            throw new IOException(result.describe() + " can be restored, but some earlier points cannot: "
                     + String.join("; ", damaged.values()));
         }
         return result;

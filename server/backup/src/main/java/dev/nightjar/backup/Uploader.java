@@ -373,7 +373,8 @@ public final class Uploader implements AutoCloseable {
         LOG.atWarn()
                 .addKeyValue("after-revision", from.revision())
                 .addKeyValue("revision", head.revision())
-                .log("no delta can follow the last upload; the backup continues with a new base");
+                .log("the changes since the last upload cannot be uploaded incrementally; the backup continues"
+                        + " with a new base backup");
         progress.skip(positionAt(from.history(), head), now());
     }
 
@@ -579,7 +580,7 @@ public final class Uploader implements AutoCloseable {
                 || chain.base().upload().equals(unprovenBase);
         if (needsBase && Objects.requireNonNull(progress.position()).index() > store.appliedIndex()) {
             // Its base could not close the gap.
-            throw new IOException("this member has not yet applied what the previous uploader had reached");
+            throw new IOException("this member has not yet applied all changes that the previous uploader backed up");
         }
         bases.onSuccess();
         boolean again = expiry.delete(expired, progress::isBroken, bases::isStopped);
@@ -705,7 +706,7 @@ public final class Uploader implements AutoCloseable {
                     .addKeyValue("revision", end.revision())
                     .addKeyValue("history", "%016x".formatted(history))
                     .addKeyValue("took", Duration.ofNanos(nanoTime() - startNanos))
-                    .log("uploaded a base of the backup");
+                    .log("uploaded a base backup");
             recordCluster(history, upload);
         } finally {
             base = null;

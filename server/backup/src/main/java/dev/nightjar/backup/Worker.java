@@ -117,7 +117,7 @@ final class Worker {
         boolean expected = failure instanceof IOException || failure instanceof CancellationException;
         error = failure instanceof IOException e
                 ? FileErrors.describe(e)
-                : expected ? "gave way to a compaction" : failure.toString();
+                : expected ? "the upload was interrupted by a compaction" : failure.toString();
         failures.incrementAndGet();
         if (first || System.nanoTime() - loggedNanos > LOG_INTERVAL_NANOS) {
             loggedNanos = System.nanoTime();

@@ -197,7 +197,7 @@ class ArchiveLogTest extends ArchiveFixture implements ArchiveLog.Listener {
         assertThatThrownBy(() -> log(OLDEST, LATEST)).hasMessage("the backup has damaged files");
 
         assertThat(changes).map(Change::revision).containsExactly(5L, 4L, 3L, 2L);
-        assertThat(warnings).singleElement().asString().contains("does not hold the changes");
+        assertThat(warnings).singleElement().asString().contains("does not contain the changes");
     }
 
     @Test
@@ -210,7 +210,7 @@ class ArchiveLogTest extends ArchiveFixture implements ArchiveLog.Listener {
         putAndBackUp(other, "second");
         faults.heal();
 
-        assertThatThrownBy(() -> log(OLDEST, LATEST)).hasMessageContaining("continues another history");
+        assertThatThrownBy(() -> log(OLDEST, LATEST)).hasMessageContaining("belongs to a different history");
 
         assertThat(changes).map(change -> change.value().toStringUtf8()).containsExactly("second");
     }

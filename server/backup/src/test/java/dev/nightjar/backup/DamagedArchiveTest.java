@@ -170,7 +170,7 @@ class DamagedArchiveTest extends ArchiveFixture {
         assertRestores(RestoreTarget.LATEST);
 
         assertThat(warnings).isEmpty();
-        assertVerifyFails().hasMessageContainingAll("not all earlier points", name(old));
+        assertVerifyFails().hasMessageContainingAll("some earlier points cannot", name(old));
     }
 
     @Test
@@ -220,7 +220,7 @@ class DamagedArchiveTest extends ArchiveFixture {
         putAndBackUp(member, "2");
 
         assertRestoreFails(plain)
-                .hasMessageEndingWith("is not encrypted; to accept that, add --backup-old-key-files=none");
+                .hasMessageEndingWith("is not encrypted; to accept unencrypted files, add --backup-old-key-files=none");
         useKey("wrong");
         assertRestoreFails(RestoreTarget.LATEST).hasMessageContaining("is encrypted with another key");
         keyFile = null;
@@ -277,7 +277,7 @@ class DamagedArchiveTest extends ArchiveFixture {
                 file, withValidChecksum(flip(bytes, new String(bytes, StandardCharsets.ISO_8859_1).indexOf(text), 1)));
 
         assertRestoreFails(RestoreTarget.LATEST)
-                .hasMessageContaining("does not hold the changes that the server has applied");
+                .hasMessageContaining("does not contain the changes that the server applied");
         assertLastGoodPoint(RestoreTarget.ofRevision(within), lastGood);
     }
 }

@@ -65,11 +65,11 @@ class ForkTest extends ArchiveFixture {
         backUp(other);
         faults.heal();
 
-        assertRestoreFails(RestoreTarget.LATEST).hasMessageContaining("continues another history");
+        assertRestoreFails(RestoreTarget.LATEST).hasMessageContaining("belongs to a different history");
         addBase(other);
         assertRestores(other, catalog().select(null), RestoreTarget.LATEST);
         assertThatThrownBy(() -> restore(RestoreTarget.LATEST).verify(directory))
-                .hasMessageContainingAll("not all earlier points", "continues another history");
+                .hasMessageContainingAll("some earlier points cannot", "belongs to a different history");
     }
 
     /** Returns an uploader of a large archive, whose next full listing is far away. */

@@ -116,7 +116,8 @@ final class BackupConfigReader {
         } else {
             return mode.equals("always") ? BackupConfig.Restore.ALWAYS : BackupConfig.Restore.IF_EXISTS;
         }
-        throw new ConfigException("--backup-restore is for a sole member and cannot be combined with " + conflict
-                + "; restore a cluster with 'nightjar backup restore' or --initial-cluster-state=auto");
+        throw new ConfigException(
+                "--backup-restore is for a single-member cluster and cannot be combined with " + conflict
+                        + "; restore a larger cluster with 'nightjar backup restore' or --initial-cluster-state=auto");
     }
 }

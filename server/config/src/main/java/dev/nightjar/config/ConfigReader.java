@@ -152,7 +152,8 @@ final class ConfigReader {
         }
         if (flags.get(Flags.READ_REPLICA) && !flags.get(Flags.FORCE_NEW_CLUSTER).isEmpty()) {
             throw new ConfigException(
-                    "--force-new-cluster makes this member the only voter; remove either it or --read-replica");
+                    "--force-new-cluster makes this member the only voter, so it cannot be combined with"
+                            + " --read-replica");
         }
         long maxReplicas = flags.get(Flags.MAX_READ_REPLICAS);
         if (maxReplicas < 0 || maxReplicas > ServerConfig.MAX_READ_REPLICAS) {

@@ -85,10 +85,10 @@ final class Flags {
                     + " URLs. Defaults to this member alone, at --initial-advertise-peer-urls.");
     static final Flag<String> INITIAL_CLUSTER_STATE = define(
                     CLUSTERING, "initial-cluster-state", FlagType.choice("new", "existing", "auto"), "new")
-            .help(
-                    "'new' to bootstrap a cluster, 'existing' to join a running one; both are ignored once the member has data."
-                            + " With 'auto', an empty or removed member joins its running cluster by itself and replaces its old"
-                            + " entry. It bootstraps only if all initial members are reachable and empty.");
+            .help("'new' bootstraps a cluster, and 'existing' joins a running one; both are ignored once the"
+                    + " member has data. With 'auto', an empty or removed member rejoins its running cluster by"
+                    + " itself, and a new cluster is bootstrapped only if all initial members are reachable and"
+                    + " empty.");
     static final Flag<String> INITIAL_CLUSTER_TOKEN = define(
                     CLUSTERING, "initial-cluster-token", STRING, "etcd-cluster")
             .help("Token that distinguishes clusters with the same URLs. Cluster and member IDs depend on it.");
@@ -103,8 +103,8 @@ final class Flags {
             .help("Maximum number of read replicas in the cluster, up to 50. Set the same value on all members.");
     static final Flag<String> FORCE_NEW_CLUSTER = define(CLUSTERING, "force-new-cluster", FlagType.FORCE, "false")
             .help("Create a one-member cluster from this member's data, to recover from permanent quorum loss."
-                    + " The other members must never be restarted. If the backup has changes that would be lost, the"
-                    + " member exits and names the value at-INDEX that confirms the loss.");
+                    + " The other members must never be restarted. If the backup has later changes, the member"
+                    + " exits and prints a value, at-INDEX, with which you confirm that they may be lost.");
     static final Flag<Duration> CORRUPT_CHECK_TIME = define(CLUSTERING, "corrupt-check-time", DURATION, "0s")
             .help("Interval between full hash comparisons across members. 0 disables them. No effect in a"
                     + " one-member cluster.");
@@ -208,8 +208,9 @@ final class Flags {
             .help("Defragment in the background after startup if at least this many megabytes can be freed. 0"
                     + " disables this.");
     static final Flag<Duration> SCRUB_INTERVAL = define(STORAGE, "scrub-interval", DURATION, "1h0m0s")
-            .help("Interval between background passes that verify all store checksums; the first starts one"
-                    + " second after startup. 0 disables scrubbing; reads always verify checksums. Not an etcd flag.");
+            .help("Interval between scrubs, which verify all checksums of the store in the background; the"
+                    + " first starts one second after startup. 0 disables scrubbing; reads always verify checksums."
+                    + " Not an etcd flag.");
     static final Flag<Duration> BACKEND_BATCH_INTERVAL = define(STORAGE, "backend-batch-interval", DURATION, "0s")
             .help("No effect: the store does not buffer applied writes.");
     static final Flag<Long> BACKEND_BATCH_LIMIT = define(STORAGE, "backend-batch-limit", INT64, "0")
@@ -233,41 +234,46 @@ final class Flags {
             .help("Delay between compaction batches. 0 means 1ms, which is also the minimum.");
 
     static final Flag<String> BACKUP_URL = define(BACKUP, "backup-url", STRING, "")
-            .help("Archive to back up to continuously: file:///path or s3://bucket/prefix, with ?endpoint=URL for"
-                    + " other S3 servers. Must not contain credentials. Members with the same URL choose one"
-                    + " uploader. Not an etcd flag, nor are the other backup flags, which require this one.");
+            .help("Archive for the continuous backup: file:///path or s3://bucket/prefix, with ?endpoint=URL"
+                    + " for other S3 servers. Must not contain credentials. Members with the same URL choose one of"
+                    + " them to upload. The other backup flags require this one, and none of them is an etcd flag.");
     static final Flag<Duration> BACKUP_INTERVAL = define(BACKUP, "backup-interval", DURATION, "5s")
             .help("Interval between uploads of changes; at least 100ms.");
     static final Flag<Duration> BACKUP_BASE_INTERVAL = define(BACKUP, "backup-base-interval", DURATION, "24h0m0s")
-            .help("Interval between bases (full backups). A new base is also taken when the changes outgrow the last"
-                    + " one, and at least once per retention period.");
+            .help("Interval between base (full) backups. One is also taken when the uploaded changes are larger"
+                    + " than the last base backup, and at least once per retention period.");
     static final Flag<String> BACKUP_RETENTION = define(BACKUP, "backup-retention", STRING, "7d")
             .help("How far back a restore must remain possible, as a duration.");
     static final Flag<String> BACKUP_KEY_FILE = define(BACKUP, "backup-key-file", STRING, "")
             .help("File with the key that encrypts the archive. A restore needs the same key.");
     static final Flag<List<String>> BACKUP_OLD_KEY_FILES = define(BACKUP, "backup-old-key-files", LIST, "")
-            .help("Files with earlier keys, which --backup-restore needs after a change of the key. The word 'none'"
-                    + " accepts files without encryption, as after turning it on.");
+            .help("Files with earlier encryption keys, which --backup-restore needs after the key has changed."
+                    + " The word 'none' accepts unencrypted files, such as those from before encryption was"
+                    + " enabled.");
     static final Flag<Duration> BACKUP_SHUTDOWN_TIMEOUT = define(BACKUP, "backup-shutdown-timeout", DURATION, "20s")
-            .help("How long the uploader retries at shutdown. If changes remain, it logs which and exits with code 1."
-                    + " Keep it 10 seconds below the grace period of the pod or service.");
+            .help("How long the uploading member retries at shutdown. If changes are still not backed up, it"
+                    + " logs their revisions and exits with code 1. Keep it 10 seconds below the grace period of"
+                    + " the pod or service.");
     static final Flag<String> BACKUP_RESTORE = define(
                     BACKUP, "backup-restore", FlagType.choice("never", "if-exists", "always"), "never")
-            .help("Whether a member with an empty data directory restores the newest state at startup. If the"
+            .help("Whether a member with an empty data directory restores the newest backup at startup. If the"
                     + " archive holds no backup, 'always' fails, and 'if-exists' starts empty provided that the"
                     + " directory or bucket exists. Both fail if the archive cannot be read. A cluster needs"
-                    + " --initial-cluster-state=auto, and is restored only if all of its members are empty. Such a"
-                    + " cluster starts empty beside a backup only if 'never' is set explicitly.");
+                    + " --initial-cluster-state=auto, and is restored only if all of its members are empty. If a"
+                    + " backup exists, such a cluster starts empty only if 'never' is set explicitly.");
     static final Flag<String> BACKUP_RESTORE_HISTORY = define(BACKUP, "backup-restore-history", STRING, "")
-            .help("The history that --backup-restore takes if it would otherwise wait or fail for lack of a decision."
-                    + " The log names the possible values. Each applies to one restore, and is ignored afterwards.");
+            .help("The history to restore when --backup-restore cannot choose one safely, and therefore waits"
+                    + " or fails. The log lists the possible values. A value applies to one restore, and is ignored"
+                    + " afterwards.");
     static final Flag<String> BACKUP_RESTORE_BUMP_REVISION = define(BACKUP, "backup-restore-bump-revision", STRING, "")
-            .help("The number that --backup-restore adds to the revision; 0 keeps the revision and the history. By"
-                    + " default, enough to exceed what the store can have used since its last upload.");
+            .help("The number that --backup-restore adds to the revision; 0 keeps the revision and the history."
+                    + " The default is large enough to skip all revisions that may have been written after the last"
+                    + " upload.");
 
     static final Flag<List<String>> STANDBY_OF = define(STANDBY, "standby-of", LIST, "")
-            .help("Client URLs of an etcd or Nightjar cluster, the source, that this cluster follows as a read-only"
-                    + " standby. It must start empty. Only 'nightjar ctl standby promote' makes it accept writes.");
+            .help("Client URLs of an etcd or Nightjar cluster (the source) that this cluster follows as a"
+                    + " read-only standby. The standby must start empty. Only 'nightjar ctl standby promote' makes"
+                    + " it accept writes.");
     static final Flag<String> STANDBY_CACERT = define(STANDBY, "standby-cacert", STRING, "")
             .help("CA certificates that verify the source. Defaults to those of the Java runtime.");
     static final Flag<String> STANDBY_CERT =
@@ -275,7 +281,8 @@ final class Flags {
     static final Flag<String> STANDBY_KEY =
             define(STANDBY, "standby-key", STRING, "").help("Private key of --standby-cert.");
     static final Flag<String> STANDBY_USER = define(STANDBY, "standby-user", STRING, "")
-            .help("User at the source. This user, or that of --standby-cert, needs the role root.");
+            .help("User name for the source. This user, or the one that --standby-cert identifies, needs the"
+                    + " root role.");
     static final Flag<String> STANDBY_PASSWORD_FILE =
             define(STANDBY, "standby-password-file", STRING, "").help("File with the password of --standby-user.");
 
@@ -302,7 +309,8 @@ final class Flags {
     static final Flag<List<String>> CLIENT_CERT_ALLOWED_CN = define(TLS, "client-cert-allowed-cn", LIST, "")
             .fileKey("client-transport-security.allowed-cn")
             .help("Comma-separated common names. If set, a client certificate must have one of them. Cannot be"
-                    + " combined with --client-cert-allowed-hostname. etcd has only the file key.");
+                    + " combined with --client-cert-allowed-hostname. In etcd, this can be set only in a"
+                    + " configuration file.");
 
     static final Flag<Boolean> AUTO_TLS = define(TLS, "auto-tls", BOOL, "false")
             .fileKey("client-transport-security.auto-tls")
@@ -370,9 +378,9 @@ final class Flags {
             .help("Comma-separated origins of other web pages that may use the API, such as"
                     + " https://example.com:443. * allows all.");
     static final Flag<List<String>> HOST_WHITELIST = define(HTTP, "host-whitelist", SORTED_SET, "")
-            .help("Comma-separated Host header values accepted in HTTP requests without TLS. * allows all."
-                    + " If empty, only browsers are restricted: to IP addresses, localhost, and the hosts of"
-                    + " the advertised URLs and of --cors.");
+            .help("Comma-separated Host header values accepted in HTTP requests without TLS. * allows all. If"
+                    + " empty, only requests from browsers are checked: they may use IP addresses, localhost, and"
+                    + " the hosts of the advertised URLs and of --cors.");
     static final Flag<Boolean> ENABLE_GRPC_GATEWAY =
             define(HTTP, "enable-grpc-gateway", BOOL, "true").help("Serve the API as JSON under /v3/.");
     static final Flag<Boolean> ENABLE_CONSOLE = define(HTTP, "enable-console", BOOL, "true")
@@ -384,8 +392,8 @@ final class Flags {
                     + " --log-level=debug.");
 
     static final Flag<Long> MEMORY_BUDGET_BYTES = define(LIMITS, "memory-budget-bytes", UINT, "0")
-            .help("Heap that the server may use; at least 40 MiB. Network buffers and the key index share as much again"
-                    + " outside the heap. 0 means all memory of the JVM. Not an etcd flag.");
+            .help("Heap that the server may use; at least 40 MiB. Network buffers and the key index together"
+                    + " may use the same amount outside the heap. 0 means all memory of the JVM. Not an etcd flag.");
     static final Flag<Long> MAX_REQUEST_BYTES =
             define(LIMITS, "max-request-bytes", UINT, "1572864").help("Maximum size of a client request, in bytes.");
     static final Flag<Long> MAX_TXN_OPS =
@@ -393,9 +401,10 @@ final class Flags {
     static final Flag<Long> MAX_CONCURRENT_STREAMS = define(LIMITS, "max-concurrent-streams", UINT32, "4294967295")
             .help("Maximum number of concurrent streams per client connection.");
     static final Flag<Long> MAX_UNREAD_BYTES = define(LIMITS, "max-unread-bytes", UINT, "0")
-            .help("Maximum memory for responses that clients have not read yet, across all connections; at "
-                    + "least 4 MiB. 0 means the most that is allowed, half of the free off-heap memory. When it is full, "
-                    + "calls wait and stalled readers are evicted. Not an etcd flag.");
+            .help("Maximum memory for responses that clients have not read yet, across all connections; at"
+                    + " least 4 MiB. 0 means the highest allowed value, which is half of the free off-heap memory."
+                    + " At the limit, calls wait, and clients that have stopped reading are evicted. Not an etcd"
+                    + " flag.");
     static final Flag<Duration> WATCH_PROGRESS_NOTIFY_INTERVAL = define(
                     LIMITS, "watch-progress-notify-interval", DURATION, "0s")
             .help("Interval between progress notifications for idle watchers that requested them. 0 means 10m;"
@@ -409,8 +418,8 @@ final class Flags {
             .help("Time to wait for a ping response before closing the connection. 0 disables server pings.");
     static final Flag<Duration> MAX_THROTTLE_DELAY = define(
                     LIMITS, "max-throttle-delay", DURATION, GoDuration.format(Throttle.DEFAULT_MAX_DELAY))
-            .help("Maximum delay that the server inserts between slices of deferrable work (watch dispatch under"
-                    + " load, watcher catch-up, compaction, snapshot transfer) while clients are writing. 0 disables"
+            .help("Maximum delay by which background work is throttled while clients are writing. Applies to"
+                    + " watch delivery under load, watcher catch-up, compaction and snapshot transfers. 0 disables"
                     + " throttling. Not an etcd flag.");
 
     static final Flag<String> AUTH_TOKEN = define(AUTH, "auth-token", STRING, "simple")
@@ -429,21 +438,23 @@ final class Flags {
                     + " sets this password and enables authentication before it serves clients. Otherwise nothing"
                     + " changes. Not an etcd flag.");
     static final Flag<Boolean> RESET_ROOT_PASSWORD = define(AUTH, "reset-root-password", BOOL, "false")
-            .help("Set the password of root to that in --root-password-file at startup, even if authentication is"
-                    + " enabled. For a password that was lost. Not an etcd flag.");
+            .help("Reset the password of root to the one in --root-password-file at startup, even if"
+                    + " authentication is enabled. Use it if the password is lost. Not an etcd flag.");
 
     static final Flag<String> LOGGER =
             define(LOGGING, "logger", STRING, "zap").help("Only 'zap' is accepted, as in etcd.");
     static final Flag<String> LOG_LEVEL = define(LOGGING, "log-level", STRING, "info")
             .help("Minimum log level: debug, info, warn, error, panic or fatal.");
     static final Flag<String> LOG_FORMAT = define(LOGGING, "log-format", STRING, "json")
-            .help("Log format: json or console. If it is not set, a terminal gets plain lines instead.");
+            .help("Log format: json or console. If it is not set and the log goes to a terminal, plain lines"
+                    + " are printed instead.");
     static final Flag<List<String>> LOG_OUTPUTS = define(LOGGING, "log-outputs", SORTED_SET, "default")
             .help("Comma-separated log targets: stderr, stdout or file paths; or systemd/journal alone. 'default'"
                     + " means stderr.");
     static final Flag<String> AUDIT_LOG = define(LOGGING, "audit-log", STRING, "")
-            .help("File that gets one JSON line for each login, denial, change of users, roles, members or alarms,"
-                    + " compaction, snapshot and defragmentation. Not an etcd flag.");
+            .help("File for the audit log, which has one JSON line for each login, denied request, change of"
+                    + " users, roles, members or alarms, compaction, snapshot and defragmentation. Not an etcd"
+                    + " flag.");
     static final Flag<Boolean> ENABLE_LOG_ROTATION = define(LOGGING, "enable-log-rotation", BOOL, "false")
             .help(
                     "Rotate the log file and the audit log. Requires exactly one file in --log-outputs, or none if only the file of"

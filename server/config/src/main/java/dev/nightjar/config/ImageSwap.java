@@ -100,8 +100,8 @@ final class ImageSwap {
         List<Path> unreadable = volumes.cover(dataDir) ? List.of() : volumes.findUnreadableDirectories();
         if (!unreadable.isEmpty()) {
             throw refusal("the data directory " + dataDir
-                    + " is empty and on no volume, and this user cannot look for data in " + unreadable
-                    + ": set --data-dir or ETCD_DATA_DIR to an absolute path");
+                    + " is empty and not on a volume, and the server's user may not read " + unreadable
+                    + " to look for existing data: set --data-dir or ETCD_DATA_DIR to an absolute path");
         }
     }
 
@@ -115,9 +115,9 @@ final class ImageSwap {
     private void checkBitnami(Path dataDir, boolean isDefault) throws ConfigException {
         Path bitnami = root.resolve(BITNAMI_DATA);
         if (Volumes.hasData(bitnami) || (isDefault && volumes.cover(bitnami) && !volumes.cover(dataDir))) {
-            throw refusal("this container has the volume of Bitnami's image, but not that image's defaults: set"
-                    + " ETCD_DATA_DIR=" + bitnami + ", ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 and"
-                    + " ETCD_ADVERTISE_CLIENT_URLS");
+            throw refusal("this container has the data volume of Bitnami's image, but Nightjar does not use Bitnami's"
+                    + " default settings: set ETCD_DATA_DIR=" + bitnami
+                    + ", ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 and ETCD_ADVERTISE_CLIENT_URLS");
         }
         for (String variable : List.of("ETCD_START_FROM_SNAPSHOT", "ETCD_DISASTER_RECOVERY")) {
             if (environment.getOrDefault(variable, "").matches("(?i)yes|true|1")) {
@@ -132,8 +132,9 @@ final class ImageSwap {
         for (String variable : List.of("ETCD_ROOT_PASSWORD", "ETCD_ROOT_PASSWORD_FILE")) {
             if (!environment.getOrDefault(variable, "").isEmpty()
                     && flags.get(Flags.ROOT_PASSWORD_FILE).isEmpty()) {
-                throw refusal(variable + " would not enable authentication, as it does in Bitnami's image: put the"
-                        + " password into a file, and set --root-password-file");
+                throw refusal(variable
+                        + " enables authentication only in Bitnami's image: put the password into a file, and set"
+                        + " --root-password-file");
             }
         }
     }

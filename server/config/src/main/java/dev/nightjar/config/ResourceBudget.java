@@ -155,8 +155,8 @@ public record ResourceBudget(long heapBytes, long offHeapBytes) {
         ResourcePool pool = newClientPool(0);
         long heapLimit = (long) (heapFactor * stateLimit(pool, Resource.HEAP));
         long indexLimit = limitsIndex() ? (long) (indexFactor * stateLimit(pool, Resource.OFF_HEAP)) : Long.MAX_VALUE;
-        String format = "there is not enough memory: its %s about %d MiB, and %d MiB are available for that."
-                + " Raise the memory limit, or delete and compact what is not needed";
+        String format = "there is not enough memory: its %s about %d MiB, but only %d MiB are available. Raise the"
+                + " memory limit, or delete data that is not needed and compact";
         if (state.heapBytes() > heapLimit) {
             return format.formatted(
                     "leases and leased keys need", Math.ceilDiv(state.heapBytes(), 1 << 20), heapLimit >> 20);

@@ -27,7 +27,8 @@ final class StandbyConfigReader {
         }
         if (!flags.get(Flags.ROOT_PASSWORD_FILE).isEmpty()) {
             throw new ConfigException(
-                    "--standby-of cannot be combined with --root-password-file: a standby has the users of its source");
+                    "--standby-of cannot be combined with --root-password-file: a standby copies its users from"
+                            + " the source");
         }
         if (!flags.get(Flags.BACKUP_RESTORE).equals("never")) {
             throw new ConfigException(

@@ -51,7 +51,7 @@ class ConfigurationPageTest {
             <!-- Generated from server/config/Flags.java by ConfigurationPageTest. Do not edit. -->
 
             Nightjar accepts the flags, environment variables and configuration files of etcd 3.7, so an existing `etcd`
-            command line also works for `nightjar`. Every setting has a default.
+            command line also works for `nightjar`. A setting is empty unless its default is given below.
 
             **Flags** are written as `--flag=value` or `--flag value`, with one or two dashes. Boolean flags are written as
             `--flag` or `--flag=false`. If a flag is repeated, the last value wins.
@@ -59,9 +59,9 @@ class ConfigurationPageTest {
             **Environment variables** are named after the flags: the prefix `ETCD_` or `NIGHTJAR_`, then the flag name in upper
             case with underscores. `NIGHTJAR_` takes precedence. Setting both a flag and its variable is an error.
 
-            **A configuration file** (`--config-file`) is YAML. The tables below list its keys; a dot separates the keys of nested
-            mappings. When a file is used, other flags and environment variables are ignored. Unknown keys and keys without a
-            value are also ignored. Durations are written as in flags, or as a number of nanoseconds.
+            **A configuration file** (`--config-file`) is YAML. Each key is the name of the flag, unless a file key is given
+            below; a dot separates the keys of nested mappings. When a file is used, other flags and environment variables are
+            ignored. So are unknown keys and keys without a value. Durations are written as in flags, or as a number of nanoseconds.
             Numbers may use any YAML notation for a whole number, such as `8.589934592e+09`. Keys are case-insensitive,
             anchors and merge keys are resolved, and only the first document is read. JSON is accepted too.
 
@@ -83,8 +83,7 @@ class ConfigurationPageTest {
             """);
         for (Flag.Section section : Flag.Section.values()) {
             out.append("\n## ").append(section.title()).append("\n\n");
-            out.append("| Flag | Default | Environment variable | File key | Description |\n|---|---|---|---|---|\n");
-            Flags.in(section).forEach(flag -> out.append(row(flag)));
+            Flags.in(section).forEach(flag -> out.append(item(flag)));
         }
         return out.append("\n## Ignored flags\n\nThese flags of older etcd versions are accepted and ignored: `--")
                 .append(Flags.IGNORED.stream().sorted().collect(Collectors.joining("`, `--")))
@@ -92,18 +91,17 @@ class ConfigurationPageTest {
                 .toString();
     }
 
-    private static String row(Flag<?> flag) {
-        return "| `--%s` %s | %s | %s | %s | %s |\n"
+    private static String item(Flag<?> flag) {
+        String variable = EnvironmentVariables.isSettable(flag) ? ", `" + flag.variable("ETCD_") + "`" : "";
+        String defaultValue = flag.defaultText().isEmpty() ? "" : ", default `" + flag.defaultText() + "`";
+        String key = flag.key().isEmpty() ? " No file key." : " File key: `" + flag.key() + "`.";
+        return "- **`--%s`**%s (%s%s):\n  %s%s\n"
                 .formatted(
                         flag.name(),
+                        variable,
                         flag.type().label().replace("|", " or "),
-                        code(flag.defaultText(), "empty"),
-                        code(EnvironmentVariables.isSettable(flag) ? flag.variable("ETCD_") : "", "–"),
-                        code(flag.key(), "–"),
-                        flag.help());
-    }
-
-    private static String code(String text, String ifEmpty) {
-        return text.isEmpty() ? ifEmpty : "`" + text + "`";
+                        defaultValue,
+                        flag.help().replace("*", "`*`"),
+                        flag.key().equals(flag.name()) ? "" : key);
     }
 }

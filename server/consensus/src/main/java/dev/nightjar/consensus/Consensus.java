@@ -74,7 +74,7 @@ public interface Consensus extends AutoCloseable {
 
     /** Returns the interface for membership changes. Implementations with a fixed membership need not support it. */
     default Membership membership() {
-        throw new UnsupportedOperationException("the members are fixed");
+        throw new UnsupportedOperationException("the membership cannot be changed");
     }
 
     /** Stops the member and waits for running callbacks to finish. */

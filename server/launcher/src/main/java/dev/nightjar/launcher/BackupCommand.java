@@ -65,14 +65,17 @@ final class BackupCommand extends Subcommand {
         @Parameters(index = "0", paramLabel = "URL", description = "The archive: file:///path or s3://bucket/prefix.")
         private String url = "";
 
-        @Option(names = "--backup-key-file", paramLabel = "FILE", description = "The key of an encrypted backup.")
+        @Option(
+                names = "--backup-key-file",
+                paramLabel = "FILE",
+                description = "File with the key of an encrypted backup.")
         private @Nullable Path keyFile;
 
         @Option(
                 names = "--backup-old-key-files",
                 paramLabel = "FILE",
                 split = ",",
-                description = "Earlier keys; 'none' accepts files without encryption.")
+                description = "Files with earlier keys; 'none' accepts unencrypted files.")
         private List<String> oldKeyFiles = new ArrayList<>();
 
         ArchiveCommand(PrintStream out, PrintStream err) {
@@ -183,7 +186,8 @@ final class BackupCommand extends Subcommand {
             name = "verify",
             description = {
                 "Restores the latest point to scratch space, and compares its hash with the server's.",
-                "Also reads all other files, and checks that each continues the one before. Exits with code 1 if anything is damaged."
+                "Also reads all other files, and checks that there are no gaps between them. Exits with code"
+                        + " 1 if anything is damaged."
             })
     private static final class VerifyCommand extends ArchiveCommand {
         @Option(names = "--history", paramLabel = "NAME", description = "The history to verify. Default: all.")
@@ -218,11 +222,12 @@ final class BackupCommand extends Subcommand {
                         hash != null
                                 ? "  hash " + Integer.toUnsignedString(hash.hash()) + " at revision " + hash.revision()
                                         + " matches the server's"
-                                : "  the server has recorded no hash since it restored itself");
+                                : "  no hash to compare: the server has not recorded one since it was restored");
                 int digest = result.written().digest();
                 out.println(
                         digest == 0
-                                ? "  release 0.3.0 has recorded no digests, so later changes are checked by checksums alone"
+                                ? "  no digest to compare: release 0.3.0 did not record digests, so later changes were verified"
+                                        + " only by their checksums"
                                 : "  digest %08x of all changes up to revision %d matches the server's"
                                         .formatted(digest, result.revision()));
             }
@@ -236,7 +241,8 @@ final class BackupCommand extends Subcommand {
                         "cannot write to " + scratchDirectory + "; choose another --scratch-dir: " + e.getMessage(), e);
             } catch (IOException e) {
                 String advice =
-                        "\nMove the damaged files out of the archive. If the newest backup needs them, the server then uploads a new base.";
+                        "\nMove the damaged files out of the archive. If the newest backup needs them, the server"
+                                + " then uploads a new base backup.";
                 throw restore.hasFoundDamage() ? new IOException(e.getMessage() + advice, e) : e;
             } finally {
                 endProgress();
@@ -253,7 +259,8 @@ final class BackupCommand extends Subcommand {
                 names = "--at",
                 paramLabel = "WHEN",
                 description = "The point to restore: " + Moment.FORMS
-                        + ". A revision is included; changes at or after a time are not. Default: the latest.")
+                        + ". The restore includes a given revision, but excludes changes at or after a given time."
+                        + " Default: the latest.")
         private @Nullable String at;
 
         @Option(names = "--history", paramLabel = "NAME", description = "The history to restore, if there are several.")
@@ -272,7 +279,9 @@ final class BackupCommand extends Subcommand {
                 names = "--bump-revision",
                 paramLabel = "N",
                 description =
-                        "Add N to the revision and compact, so that caches reload; 0 keeps the revision and the history. Default: enough to exceed what the store can have used since its last upload.")
+                        "Add N to the revision and compact, so that clients reload their caches; 0 keeps the revision"
+                                + " and the history. Default: enough to skip all revisions that may have been written after the"
+                                + " last upload.")
         private @Nullable Long bump;
 
         @Option(names = "--mark-compacted", hidden = true)
@@ -343,11 +352,11 @@ final class BackupCommand extends Subcommand {
         /** @param revision the result, or 0 if it is not known yet */
         private static String describeRaise(StartingPoint start, long revision) {
             if (start.deferredBump() != null) {
-                return "raised at the first start";
+                return "bumped at the first start";
             }
             return revision > 0
-                    ? "raised to " + revision
-                    : start.revisionBump() > 0 ? "raised by " + start.revisionBump() : "kept";
+                    ? "bumped to " + revision
+                    : start.revisionBump() > 0 ? "bumped by " + start.revisionBump() : "kept";
         }
 
         private RestoreTarget target() {

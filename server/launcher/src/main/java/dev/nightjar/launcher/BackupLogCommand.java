@@ -36,7 +36,7 @@ import picocli.CommandLine.Parameters;
         description = {
             "Lists who changed the keys with a prefix, and when, newest first.",
             "A TIME is RFC 3339, a local date or time such as 14:05, or an age such as 10m or 2d.",
-            "With the time of a change, 'backup restore --at' restores the state before it."
+            "Pass the time of a change to 'backup restore --at' to restore the state before that change."
         })
 final class BackupLogCommand extends BackupCommand.ArchiveCommand {
     private enum Format {

@@ -66,8 +66,9 @@ final class DevClusterCommand extends Subcommand {
     @Option(
             names = "--base-port",
             paramLabel = "PORT",
-            description =
-                    "First of the consecutive ports, a client and a peer port per member; 0 picks free ports. Default: client ports 2379, 22379 and 32379, or 2379 as the base for more members and for read replicas.")
+            description = "First of a range of consecutive ports, of which each member uses two; 0 picks free ports."
+                    + " Default: client ports 2379, 22379 and 32379, or a range from 2379 with more members or with"
+                    + " read replicas.")
     private @Nullable Integer basePort;
 
     private DevClusterCommand(PrintStream out) {

@@ -46,7 +46,7 @@ final class HistorySummary {
         }
         if (!isLatestRestorable()) {
             out.println("  not restorable up to " + branch.newest().describe()
-                    + ": files are missing, or a base is still being uploaded");
+                    + ": files are missing, or a base backup is still being uploaded");
         }
     }
 

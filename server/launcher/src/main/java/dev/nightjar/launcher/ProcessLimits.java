@@ -44,7 +44,8 @@ final class ProcessLimits {
                     .addKeyValue("limit", descriptors)
                     .addKeyValue("recommended-limit", MIN_DESCRIPTORS)
                     .addKeyValue(
-                            "hint", "each connection uses one; raise the limit with ulimit -n or systemd's LimitNOFILE")
+                            "hint",
+                            "each connection uses a file descriptor; raise the limit with ulimit -n or systemd's LimitNOFILE")
                     .log("file descriptor limit is low");
         }
     }
@@ -64,7 +65,7 @@ final class ProcessLimits {
                     .addKeyValue("heap-bytes", heapBytes)
                     .addKeyValue("memory-limit-bytes", memoryBytes)
                     .addKeyValue("hint", "the kernel may kill the process; lower or remove -Xmx")
-                    .log("maximum heap size does not fit the memory limit");
+                    .log("maximum heap size is too large for the memory limit");
         }
     }
 

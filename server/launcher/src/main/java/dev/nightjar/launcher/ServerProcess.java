@@ -166,7 +166,7 @@ final class ServerProcess {
             LOG.info(
                     "starting Nightjar {} with {} in {}",
                     Version.NIGHTJAR,
-                    initialized ? "the data" : "new data",
+                    initialized ? "existing data" : "new data",
                     config.member().dataDir().toAbsolutePath());
             if (config.standby() != null) {
                 LOG.info(
@@ -247,7 +247,8 @@ final class ServerProcess {
 
     /** A liveness probe must not restart a removed member either. */
     private void stayIdle() {
-        LOG.warn("this process stays idle until it is stopped, because a restart would join the cluster again");
+        LOG.warn("this member was removed; the process stays idle instead of exiting, because a restart would"
+                + " make it join the cluster again");
         try {
             launcher.serveRemoved(config);
         } catch (ConfigException | ListenException e) {

@@ -187,7 +187,7 @@ class BackupCommandTest {
     }
 
     private long printedRevision() {
-        long revision = Long.parseLong(out.toString(UTF_8).strip().replaceAll(".* raised to ", ""));
+        long revision = Long.parseLong(out.toString(UTF_8).strip().replaceAll(".* bumped to ", ""));
         assertThat(revision).isBetween(3_000_000L, 10_000_000L);
         return revision;
     }
@@ -307,7 +307,7 @@ class BackupCommandTest {
     void restore_raises_the_revision_and_keeps_keys_attached_to_their_leases() throws Exception {
         assertThat(succeeded(backup("restore", "--data-dir=" + data)))
                 .startsWith("restored 3 keys at revision 4 (")
-                .contains(" into " + data + "; the revision is raised at the first start");
+                .contains(" into " + data + "; the revision is bumped at the first start");
 
         try (NightjarServer server = start(data, Map.of())) {
             long raised = server.compactedRevision();
@@ -355,10 +355,10 @@ class BackupCommandTest {
     void restore_takes_a_revision_or_a_time_and_a_bump() {
         assertThat(succeeded(backup("restore", "--data-dir=" + data, "--at=2", "--bump-revision=0")))
                 .startsWith("restored 1 key at revision 2 (")
-                .doesNotContain("raised");
+                .doesNotContain("bumped");
         assertThat(succeeded(backup("restore", "--data-dir=" + data + "2", "--at=" + beforeC, "--bump-revision=10")))
                 .startsWith("restored 2 keys at revision 3 (")
-                .contains("raised to 13");
+                .contains("bumped to 13");
         assertThat(errors()).doesNotContain("Warning");
         succeeded(backup("restore", "--dry-run", "--at=2200-01-01"));
         assertThat(errors()).startsWith("Warning: the backup has no change after revision 4 (");
@@ -370,7 +370,7 @@ class BackupCommandTest {
 
         assertThat(succeeded(backup("restore", "--data-dir=" + data, "--at=3", "--dry-run")))
                 .contains("target:   revision 3", "base:     revision 1 (", ", up to revision 3 (")
-                .contains("revision: raised at the first start", "output:   " + data);
+                .contains("revision: bumped at the first start", "output:   " + data);
         assertThat(files(directory)).isEqualTo(before);
 
         succeeded(backup("restore", "--data-dir=" + data));

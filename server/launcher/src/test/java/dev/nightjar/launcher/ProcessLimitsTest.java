@@ -32,7 +32,7 @@ class ProcessLimitsTest {
                 .containsExactly(
                         "file descriptor limit is low",
                         "maximum heap size is too low for requests of the maximum size",
-                        "maximum heap size does not fit the memory limit");
+                        "maximum heap size is too large for the memory limit");
     }
 
     @Test

@@ -239,8 +239,8 @@ class StoreCommandTest {
 
         assertThat(text(out))
                 .contains("DAMAGED: " + data.resolve("member/snap")
-                        + ", offset 0: the log begins with entry 2, but " + data.resolve("member/snap")
-                        + " holds no snapshot of the entries before");
+                        + ", offset 0: the Raft log begins with entry 2, but " + data.resolve("member/snap")
+                        + " holds no snapshot of the earlier entries");
         assertThat(text(out).lines()).last().isEqualTo("damaged: 1 error");
     }
 

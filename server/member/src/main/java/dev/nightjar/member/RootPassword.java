@@ -130,8 +130,9 @@ final class RootPassword {
             String hash)
             throws StartupException {
         if (auth.get().isNoPasswordUser(ROOT)) {
-            throw new StartupException("--reset-root-password cannot give a password to root, which was added with"
-                    + " --no-password; log in with a client certificate for root");
+            throw new StartupException(
+                    "--reset-root-password cannot set a password, because the user root was added with"
+                            + " --no-password; log in with a client certificate for root");
         }
         var request = AuthUserChangePasswordRequest.newBuilder().setName(ROOT).setHashedPassword(hash);
         for (long delayMillis = 0; ; delayMillis = RETRY_MILLIS) {

@@ -37,7 +37,7 @@ final class StandbyStartup {
 
     private static StartupException otherData(Path dataDir) {
         return new StartupException("--standby-of needs an empty data directory, but " + dataDir
-                + " holds data that is not a standby's. Remove the flag, or use another --data-dir");
+                + " holds the data of a cluster that is not a standby. Remove the flag, or use another --data-dir");
     }
 
     /** Makes the cluster a standby, unless it is or was one. Fails if it has data. */
@@ -62,7 +62,7 @@ final class StandbyStartup {
             throw otherData(dataDir);
         }
         if (!registry.isReadOnly()) {
-            LOG.info("this cluster has been promoted, so --standby-of does not make it follow");
+            LOG.info("ignoring --standby-of, because this cluster has been promoted and no longer follows its source");
         }
     }
 }

@@ -400,7 +400,7 @@ public abstract sealed class StoreReader permits StoreWriter {
         private static final long serialVersionUID = 1L;
 
         private StoreBusyException() {
-            super("the store has been writing one batch for too long");
+            super("timed out waiting for the store to finish a write batch");
         }
     }
 }

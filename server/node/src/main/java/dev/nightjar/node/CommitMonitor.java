@@ -73,8 +73,9 @@ public final class CommitMonitor {
             }
         }
         return status.isLeader()
-                ? "no quorum has acknowledged the entries; check the peer links and the followers' disks"
-                : "no committed entries arrive from leader " + status.leader();
+                ? "the entries have not been acknowledged by a quorum; check the network between the members"
+                        + " and the followers' disks"
+                : "this member receives no committed entries from leader " + status.leader();
     }
 
     /**

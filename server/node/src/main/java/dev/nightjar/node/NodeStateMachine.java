@@ -161,7 +161,7 @@ final class NodeStateMachine implements StateMachine {
     @Override
     public CompletableFuture<Void> saveSnapshot(Path directory) throws IOException {
         if (applier.isStaging()) {
-            throw new IOException("the standby is loading a large change of its source");
+            throw new IOException("cannot save a snapshot while the standby is loading a large change from its source");
         }
         PendingCheckpoint checkpoint = store.beginCheckpoint(directory);
         long startNanos = System.nanoTime();

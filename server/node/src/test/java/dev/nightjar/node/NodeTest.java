@@ -144,7 +144,7 @@ final class NodeTest {
         }
         assertThatThrownBy(() -> start(1 << 30))
                 .isInstanceOf(UnusableFilesException.class)
-                .hasMessageContaining("the log in " + wal + " is missing");
+                .hasMessageContaining("the Raft log in " + wal + " is missing");
     }
 
     /** Returns the contents of a directory's files by name. */
@@ -184,7 +184,7 @@ final class NodeTest {
         replace(wal, older);
         assertThatThrownBy(() -> start(1 << 30))
                 .isInstanceOf(UnusableFilesException.class)
-                .hasMessageMatching("cannot open the log: the log in " + Pattern.quote(wal.toString())
+                .hasMessageMatching("cannot open the Raft log: the Raft log in " + Pattern.quote(wal.toString())
                         + " ends at entry \\d+, but the store in "
                         + Pattern.quote(data.resolve("member/store").toString()) + " has applied entry " + applied
                         + "\\..*member remove.*");
@@ -215,7 +215,7 @@ final class NodeTest {
         }
         assertThatThrownBy(() -> start(1 << 30))
                 .isInstanceOf(UnusableFilesException.class)
-                .hasMessage("cannot open the log: the log in " + data.resolve("wal")
+                .hasMessage("cannot open the Raft log: the Raft log in " + data.resolve("wal")
                         + " belongs to a different cluster than the store in " + data.resolve("store"));
     }
 

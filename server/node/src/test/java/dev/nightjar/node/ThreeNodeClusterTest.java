@@ -253,7 +253,8 @@ final class ThreeNodeClusterTest {
                                         .isEqualTo("writes are pending, but none is being committed"));
             }
             assertThat(commitLog.events())
-                    .anyMatch(event -> event.getKeyValuePairs().toString().contains("no quorum has acknowledged"));
+                    .anyMatch(
+                            event -> event.getKeyValuePairs().toString().contains("not been acknowledged by a quorum"));
 
             cluster.network.heal();
             members.forEach(member ->

@@ -23,7 +23,7 @@ import java.util.function.LongSupplier;
 public final class ChunkedResponse implements ChunkSender.Source {
 
     public static final Status TOO_SLOW = Status.RESOURCE_EXHAUSTED.withDescription(
-            "etcdserver: the response was read too slowly, a compaction waits for the end of it");
+            "etcdserver: the response was read too slowly and was holding up a compaction");
 
     /** The bytes per period that a client must read while its response blocks other work, such as a snapshot. */
     public record MinReadRate(long periodNanos, long bytes) {

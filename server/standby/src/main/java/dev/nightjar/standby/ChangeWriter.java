@@ -70,8 +70,8 @@ final class ChangeWriter {
         openBytes += event.getSerializedSize();
         revisionBytes += event.getSerializedSize() + RECORD_OVERHEAD_BYTES;
         if (revisionBytes > MAX_REVISION_BYTES) {
-            throw StandbyException.refused(
-                    "revision " + revision + " is too large for the store; compact the source past it");
+            throw StandbyException.refused("revision " + revision
+                    + " is too large for the standby to store; compact the source at a later revision");
         }
         if (openBytes >= 2 * StandbyLog.ENTRY_BYTES && open.size() > 1) {
             stageOpen();

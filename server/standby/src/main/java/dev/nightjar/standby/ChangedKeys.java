@@ -55,7 +55,7 @@ final class ChangedKeys {
             member.call(KVGrpc.getRangeMethod(), range.build()).getKvsList().forEach(kv -> keys.add(kv.getKey()));
         }
         return keys.isEmpty()
-                ? "keys that it has compacted since"
+                ? "keys that the source has compacted since"
                 : keys.stream()
                         .limit(MAX_KEYS)
                         .map(ChangedKeys::quote)

@@ -269,7 +269,7 @@ final class OperationRunner implements AutoCloseable {
             }
             case Action.LiftFence(long id) -> {
                 Fence.lift(member, id);
-                LOG.warn("lifted the fence of a promotion that was not completed");
+                LOG.warn("removed the fence (CORRUPT alarm) from the source, because the promotion was not completed");
                 yield Done.COMPLETE;
             }
             case Action.ReadChangedKeys(long after, long last, boolean mayScan) ->

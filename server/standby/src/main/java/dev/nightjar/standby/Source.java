@@ -233,7 +233,7 @@ final class Source implements AutoCloseable {
             try {
                 connect(List.of(url), clusterId, 0).close();
                 return address.toBuilder()
-                        .setError("it works, but is not in --standby-of")
+                        .setError("reachable, but not listed in --standby-of")
                         .build();
             } catch (StandbyException _) {
                 // recorded in failures

@@ -96,7 +96,8 @@ final class SourceMember implements AutoCloseable {
         respondingClusterId = header.getClusterId();
         if (header.getClusterId() == ownClusterId) {
             throw StandbyException.transientFailure(
-                    "it has the standby's own cluster ID: it leads to the standby, or that needs another --initial-cluster-token");
+                    "it has the standby's own cluster ID: either the URL points to the standby itself, or the"
+                            + " standby needs a different --initial-cluster-token");
         }
         if (clusterId != 0 && header.getClusterId() != clusterId) {
             throw StandbyException.diverged(connection.endpoint() + " belongs to cluster "
@@ -292,8 +293,8 @@ final class SourceMember implements AutoCloseable {
             }
         } catch (RpcException e) {
             if (e.status().getCode() == Status.Code.DEADLINE_EXCEEDED) {
-                throw StandbyException.transientFailure("the source's snapshot has not arrived within "
-                        + timeout.toSeconds() + " s; the next attempt gets more time");
+                throw StandbyException.transientFailure("the source's snapshot did not arrive within "
+                        + timeout.toSeconds() + " s; the next attempt has a longer timeout");
             }
             if (!e.status().isOk()) {
                 throw e;

@@ -290,7 +290,7 @@ public final class Standby implements AutoCloseable {
                 case HALTED ->
                     LOG.atError()
                             .addKeyValue("error", after.getError())
-                            .log("the standby has halted, and keeps its data");
+                            .log("the standby has halted: it keeps its data, but no longer follows the source");
                 case PROMOTED ->
                     LOG.atLevel(after.getForced() ? Level.WARN : Level.INFO)
                             .addKeyValue("copied-revision", after.getPromotedRevision())
@@ -298,7 +298,9 @@ public final class Standby implements AutoCloseable {
                                     after.getFenced()
                                             ? "promoted the standby; stop the source next"
                                             : "promoted the standby without its source");
-                case DETACHED -> LOG.info("the source counts as stopped; its leases start their TTL");
+                case DETACHED ->
+                    LOG.info(
+                            "the source is now considered stopped; the leases that were copied from it can expire from now on");
                 default -> {}
             }
         } else if (!after.getError().isEmpty() && !after.getError().equals(before.getError())) {
@@ -306,7 +308,7 @@ public final class Standby implements AutoCloseable {
                     .addKeyValue("error", after.getError())
                     .log(
                             after.getState() == State.PROMOTED
-                                    ? "cannot check the source's fence"
+                                    ? "cannot check whether the source is still fenced"
                                     : "not following the source");
         }
         if (!after.getConflict().equals(before.getConflict())) {

@@ -76,6 +76,8 @@ public final class StandbyException extends RuntimeException {
         String text = Errors.text(error.status());
         return cause != null && cause.getMessage() != null
                 ? text + ": " + cause.getMessage()
-                : Errors.isAuthError(error.status()) ? text + "; a standby needs the role root at its source" : text;
+                : Errors.isAuthError(error.status())
+                        ? text + "; the standby's user needs the root role on the source"
+                        : text;
     }
 }

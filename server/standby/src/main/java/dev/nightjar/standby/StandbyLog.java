@@ -97,7 +97,7 @@ final class StandbyLog {
         ApiError error = result.join().errorOrNull();
         if (error == ApiError.KEY_NOT_FOUND) {
             throw StandbyException.diverged(
-                    "its revision " + (revision() + 1) + " does not continue the history of a key");
+                    "its revision " + (revision() + 1) + " is inconsistent with the standby's history of a key");
         }
         if (error != null) {
             throw StandbyException.transientFailure("the standby cannot write: " + error.text());

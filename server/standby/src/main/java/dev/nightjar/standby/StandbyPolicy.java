@@ -85,8 +85,9 @@ final class StandbyPolicy implements Cloneable {
     private static final long NEVER = Long.MAX_VALUE;
 
     static final String FENCED_BY_OTHER =
-            "the source has a CORRUPT alarm: another standby has fenced it and may have taken over, or it is corrupt."
-                    + " If another has taken over, empty this standby and let it follow that one";
+            "the source has a CORRUPT alarm: either it is corrupt, or another standby has fenced it and"
+                    + " may have taken over. If another standby has taken over, empty this standby and let it"
+                    + " follow the new cluster";
 
     static final String NOT_A_COPY = "this cluster has been promoted, and no longer follows its source";
 
@@ -283,7 +284,7 @@ final class StandbyPolicy implements Cloneable {
     private String describeLag(SourceStatus current) {
         String cause = causeOfSnapshot(current);
         if (cause == null) {
-            return "checking that the source continues the standby's data";
+            return "checking that the source's history matches the standby's data";
         }
         long wait = nextDownload(current) - now();
         if (!running.containsKey(Task.CHANGES) && wait > 0) {
@@ -882,9 +883,9 @@ final class StandbyPolicy implements Cloneable {
         } else if (request == Request.FORCE) {
             beginForcedPromotion();
         } else if (state() == State.HALTED) {
-            respond("the standby has halted, and only --force promotes it: " + status().getError());
+            respond("the standby has halted, and can only be promoted with --force: " + status().getError());
         } else if (local.shortage() != null) {
-            respond("the standby is not following, and could not accept writes: " + local.shortage());
+            respond("the standby is not following, and would be unable to accept writes: " + local.shortage());
         } else if (source != null) {
             steps = request == Request.VERIFY ? VERIFICATION : PLANNED_PROMOTION;
         } else if (connection != Connection.OPEN && failure != null && isLost() && hasTriedSinceRequest()) {
@@ -901,7 +902,8 @@ final class StandbyPolicy implements Cloneable {
             respond(
                     status().getFencedByOther()
                             ? FENCED_BY_OTHER
-                            : "the source is available; promote without --force, which would lose its last changes");
+                            : "the source is available; promote without --force, because a forced promotion would lose the"
+                                    + " source's latest changes");
         } else if (addresses == null) {
             steps = HALTED_PROMOTION;
             if (connection != Connection.OPEN) {
@@ -916,7 +918,8 @@ final class StandbyPolicy implements Cloneable {
 
     private static String describeSignsOfLife(List<SourceAddress> tried) {
         return SourceAddresses.describe(SourceAddresses.signsOfLife(tried))
-                + ". If such an address is a proxy or another program, stop that, or block the address for the standby";
+                + ". If such an address belongs to a proxy or another program, stop that program, or block the"
+                + " standby's access to the address";
     }
 
     private void planStep(Step step) {
@@ -1016,7 +1019,7 @@ final class StandbyPolicy implements Cloneable {
         }
         if (step == Step.CHECK_FENCE) {
             return polled.acceptsWrites() || polled.revision() != targetRevision
-                    ? "somebody has lifted the fence"
+                    ? "the source's fence (its CORRUPT alarm) was removed during the promotion"
                     : null;
         }
         targetRevision = polled.revision();
@@ -1027,7 +1030,7 @@ final class StandbyPolicy implements Cloneable {
 
     private @Nullable String checkCopy(Step step, Result result) {
         if (step == Step.CHECK_LEASES && result != Done.COMPLETE) {
-            return "the source's leases have changed despite the fence";
+            return "the source's leases have changed although it was fenced";
         }
         if (step == Step.CHECK_USERS && needsPasswords()) {
             return "the source's users or roles have changed during the promotion";

@@ -41,7 +41,9 @@ public enum ApiError {
     NO_SPACE(8, "etcdserver: mvcc: database space exceeded"),
     TOO_MANY_REQUESTS(8, "etcdserver: too many requests"),
     NO_MEMORY_FOR_LEASES(
-            8, "nightjar: not enough memory for more leases, leased keys or long keys; remove some or add memory"),
+            8,
+            "nightjar: not enough memory for more leases, leased keys or long keys; delete some of them"
+                    + " or add memory"),
     NO_MEMORY_FOR_KEYS(8, "nightjar: not enough memory for the key index; compact, delete keys or add memory"),
     NO_MEMORY_FOR_CONNECTION(8, "nightjar: the member has no memory or file descriptor for another client"),
     NO_MEMORY_FOR_STREAM(14, "nightjar: the member has no memory for more streams or watchers"),
@@ -65,8 +67,8 @@ public enum ApiError {
     NOT_FOR_LEARNERS(9, "etcdserver: rpc not supported for learner"),
     LEARNER_TOO_SMALL(
             9,
-            "nightjar: the member has too little memory for the data and would stop writes as a voter;"
-                    + " give it as much as the others"),
+            "nightjar: the member has too little memory for the data and would block writes as a voter;"
+                    + " give it as much memory as the other members"),
     TOO_MANY_REPLICAS(9, "nightjar: too many read replicas in cluster; remove one or raise --max-read-replicas"),
     REPLICA_NOT_PROMOTABLE(9, "nightjar: a read replica cannot be promoted; remove it and add a new member instead"),
     STANDBY(9, "nightjar: this cluster is a read-only standby"),

@@ -95,7 +95,7 @@ final class ReadReplicaRoleTest {
 
             assertThatThrownBy(
                             () -> cluster.reconfigure(1, Map.of("read-replica", "true", "force-new-cluster", "true")))
-                    .hasMessageContaining("remove either it or --read-replica");
+                    .hasMessageContaining("cannot be combined with --read-replica");
             cluster.reconfigure(1, Map.of("force-new-cluster", "true"));
             member.start();
             assertWritable(member);

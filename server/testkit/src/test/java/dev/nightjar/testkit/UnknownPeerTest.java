@@ -230,7 +230,7 @@ final class UnknownPeerTest {
             assertThat(call.read()).isNull();
             return Status.Code.OK;
         } catch (StatusException e) {
-            assertThat(e).hasMessageFindingMatch("hello is missing|does not know|another history");
+            assertThat(e).hasMessageFindingMatch("handshake is missing|does not know|belongs to a different history");
             return e.getStatus().getCode();
         } finally {
             connection.shutdownNow();

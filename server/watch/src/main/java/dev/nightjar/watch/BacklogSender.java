@@ -253,7 +253,8 @@ final class BacklogSender {
             writer.fail(
                     stream,
                     new IllegalStateException("the events of revision " + events.lastRevision()
-                            + " are longer than a message may be; a watch that allows fragments gets them"));
+                            + " exceed the size limit of a gRPC message; create the watch with the fragment option to"
+                            + " receive them"));
         } else if (stream.next() == Next.CHUNK) {
             sendChunk(stream); // at once; otherwise every waiting stream would hold a chunk in memory
         }

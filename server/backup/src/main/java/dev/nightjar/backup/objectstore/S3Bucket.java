@@ -215,7 +215,9 @@ final class S3Bucket {
                 return describe(response);
             }
             if (message.contains(UNKNOWN_CA)) {
-                return new IOException("the server's certificate is from an unknown CA; add that to AWS_CA_BUNDLE");
+                return new IOException(
+                        "the server's certificate is from an unknown CA; add the CA's certificate to the file that"
+                                + " AWS_CA_BUNDLE names");
             }
             if (isBrokenXml(cause)) {
                 return new IOException(INCOMPLETE);

@@ -346,7 +346,7 @@ public final class JraftConsensus implements Consensus {
     }
 
     private static ConsensusException notLeading(long term) {
-        return new ConsensusException(ProposalFailure.NOT_LEADER, "this member does not lead in term " + term);
+        return new ConsensusException(ProposalFailure.NOT_LEADER, "this member is not the leader in term " + term);
     }
 
     /**

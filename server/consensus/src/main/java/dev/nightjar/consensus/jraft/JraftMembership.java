@@ -278,7 +278,8 @@ final class JraftMembership implements Membership, LogStorageAdapter.Configurati
             boolean keepsUp = isResponsive(learner) && isCaughtUp(learner);
             requireLeader();
             if (!keepsUp || cancelled.getAsBoolean()) {
-                throw changeFailed(MembershipFailure.NOT_CAUGHT_UP, "member " + learner + " does not keep up");
+                throw changeFailed(
+                        MembershipFailure.NOT_CAUGHT_UP, "member " + learner + " has not caught up with the leader");
             }
             return progress.lastLogIndex(learner) >= index;
         });

@@ -67,7 +67,7 @@ public final class AutoPromotion {
                     .thenCompose(_ -> publish.get());
         }
         return publish.get()
-                .thenCompose(_ -> retry("this learner waits for its promotion", this::promote))
+                .thenCompose(_ -> retry("this learner is waiting to be promoted to a voter", this::promote))
                 .thenCompose(_ -> awaitVoters(minVoters));
     }
 
@@ -80,7 +80,7 @@ public final class AutoPromotion {
      * its first member has published its client URLs.
      */
     private CompletableFuture<Void> awaitVoters(int required) {
-        return retry("the new cluster waits for its members", () -> {
+        return retry("the new cluster is waiting for its other members to join", () -> {
             List<Member> voters = registry.all().stream()
                     .filter(member -> !member.getIsLearner())
                     .toList();
@@ -127,7 +127,7 @@ public final class AutoPromotion {
             try {
                 if (!raft.hasLeader() && client.isExcluded(raft.identity().memberId())) {
                     stop.accept(new BootstrapException(
-                            "the cluster continues without this member; restart it to join again"));
+                            "the other members have formed a quorum without this member; restart it to join again"));
                     return;
                 }
             } catch (BootstrapException e) {

@@ -99,9 +99,10 @@ public final class Bootstrapper {
                 return resume(config, Identity.read(directory));
             }
             if (config.cluster().readReplica() && config.cluster().state() == ClusterState.NEW) {
-                throw new BootstrapException("a read replica cannot bootstrap a cluster; add it to a running one with"
-                        + " 'member add --read-replica', and start it with the settings that this prints, including"
-                        + " --initial-cluster-state=existing");
+                throw new BootstrapException(
+                        "a read replica cannot bootstrap a cluster; add it to a running one with 'member add"
+                                + " --read-replica', and start it with the settings that the command prints, including"
+                                + " --initial-cluster-state=existing");
             }
             InitialCluster initialCluster = initialCluster(config);
             return switch (config.cluster().state()) {

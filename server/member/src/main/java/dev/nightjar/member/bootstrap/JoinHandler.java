@@ -170,7 +170,7 @@ public final class JoinHandler {
         require(
                 !config.cluster().isAuto()
                         || request.token().equals(config.cluster().initial().token()),
-                "it has another --initial-cluster-token");
+                "the joining member has a different --initial-cluster-token");
         CompletableFuture<Boolean> current = new CompletableFuture<>();
         barrier.await(Runnable::run, error -> current.complete(error == null));
         require(current.join() && raft.status().isLeader(), ApiError.NOT_LEADER.text());
@@ -213,10 +213,13 @@ public final class JoinHandler {
                 require(!running, entry + " is still running");
                 require(
                         old == null && ServerUrl.toStrings(request.urls()).containsAll(member.getPeerURLsList()),
-                        entry + " has other peer URLs; if it is lost, run 'member remove'");
+                        entry
+                                + " has different peer URLs than the joining member; if it is lost, remove it with 'member remove'");
                 require(
                         registries.members().isReplica(id.value()) == request.replica(),
-                        entry + " has another role; correct --read-replica, or run 'member remove'");
+                        entry
+                                + " has a different role than the joining member; correct --read-replica, or remove the old"
+                                + " member with 'member remove'");
                 old = member;
             }
         }
@@ -229,9 +232,10 @@ public final class JoinHandler {
             switch (Objects.requireNonNull(states.get(url))) {
                 case PeerState.Empty empty when empty.nonce().equals(request.nonce()) -> {}
                 case PeerState.Empty _, PeerState.Quorum _ ->
-                    throw new BootstrapException("it finds another process at " + url);
+                    throw new BootstrapException("a process other than the joining member responds at " + url);
                 case PeerState other ->
-                    throw new BootstrapException("seen from there, " + url + " " + other.describe());
+                    throw new BootstrapException(
+                            "the leader cannot verify the joining member: " + url + " " + other.describe());
             }
         }
     }

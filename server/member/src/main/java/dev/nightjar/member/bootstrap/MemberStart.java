@@ -332,7 +332,7 @@ public final class MemberStart implements AutoCloseable {
             Path moved = MemberInitializer.moveAside(volume.dataDir(), volume.logDirectory());
             LOG.atWarn()
                     .addKeyValue("path", moved)
-                    .log("the cluster no longer has this member; moved its data aside to join again");
+                    .log("this member is no longer part of the cluster; moved its data aside to join again");
         } else {
             MemberInitializer.discard(volume.dataDir(), volume.logDirectory());
         }

@@ -129,7 +129,8 @@ final class StartArchive implements Restore.Listener, AutoCloseable {
             var line = LOG.atWarn().addKeyValue("history", branch.name()).addKeyValue("end", history.description());
             try {
                 archive.abandon(branch);
-                line.log("abandoned a history of the backup; 'nightjar backup log --history' still shows its changes");
+                line.log("marked a history of the backup as abandoned; 'nightjar backup log --history' still shows its"
+                        + " changes");
             } catch (IOException e) {
                 line.addKeyValue("error", FileErrors.describe(e))
                         .log("cannot mark a history of the backup as abandoned");

@@ -137,9 +137,9 @@ record StartPolicy(
         if (removed || (quorum != null && isReplica)) {
             return new MoveAside(); // or it could form a quorum with other former members
         } else if (sameCluster) {
-            return new Refuse(
-                    "the cluster was bootstrapped or restored without member " + identity.memberId()
-                            + ", whose data directory may hold the only copy of the earlier data. If that is not needed, empty the directory to let it join");
+            return new Refuse("the cluster was bootstrapped or restored without member " + identity.memberId()
+                    + ", whose data directory may hold the only copy of the earlier data. If that data is not"
+                    + " needed, empty the directory to let the member join");
         } else if (quorum != null && !force.isEmpty()) {
             return new Start(false, "other members in --initial-cluster have a quorum");
         }
@@ -187,10 +187,12 @@ record StartPolicy(
                                 && branch.voters().size() == 1
                                 && isAhead(branch.end(), log.end())));
         return outdated && !current.isEmpty()
-                ? new Wait("it has revision " + log.end().revision() + ", but the backup has later changes, up to "
+                ? new Wait("this member has revision " + log.end().revision()
+                        + ", but the backup has later changes, up to "
                         + current.getLast().description()
-                        + ". Start a member that has them, or empty the directory to join or restore."
-                        + " To continue from this member's data instead, restart it with --force-new-cluster")
+                        + ". Start a member that has those changes, or empty this member's data directory so that it"
+                        + " can join or restore the backup. To continue from this member's data instead, restart it"
+                        + " with --force-new-cluster")
                 : start;
     }
 
@@ -211,9 +213,9 @@ record StartPolicy(
     }
 
     private static StartAction refuseToForceNothing() {
-        return new Refuse(
-                "--force-new-cluster needs a member with data, and this one has none. Remove the flag. The member"
-                        + " then joins its cluster, or once all voters are empty, they restore the backup or start empty");
+        return new Refuse("--force-new-cluster needs a member with data, and this one has none. Remove the flag. The"
+                + " member then joins its cluster. If all voters are empty, they restore the backup or start"
+                + " empty");
     }
 
     private StartAction whenForced(Evidence evidence) {
@@ -240,7 +242,7 @@ record StartPolicy(
                     && isAhead(peer.applied(), own)
                     && peer.applied().revision() > own.revision()) {
                 losses.add("The member at " + url + " has revision "
-                        + peer.applied().revision() + "; force that one instead.");
+                        + peer.applied().revision() + "; use --force-new-cluster on that member instead.");
             }
         });
         if (archive != null && archive.exists() && !archive.error().isEmpty()) {
@@ -261,7 +263,9 @@ record StartPolicy(
                 : "--force-new-cluster would continue from revision " + own.revision() + " of this member. "
                         + String.join(" ", losses) + " To lose those changes";
         advice += ", set --force-new-cluster=" + confirmation;
-        return isNewForce(evidence) ? new Refuse(advice) : new Start(false, "this value has been used. " + advice);
+        return isNewForce(evidence)
+                ? new Refuse(advice)
+                : new Start(false, "this value of the flag has already been used. " + advice);
     }
 
     /** Raft's comparison of logs. A log that is not behind a committed entry contains it. */
@@ -297,7 +301,7 @@ record StartPolicy(
             return new Wait(obstacle);
         }
         if (!evidence.hasListened()) {
-            return new Wait("listening for members that are not in --initial-cluster");
+            return new Wait("waiting briefly for connections from members that are not in --initial-cluster");
         }
         if (!evidence.peers().keySet().containsAll(ownUrls)) {
             return probeAlso(evidence, ownUrls);
@@ -306,7 +310,7 @@ record StartPolicy(
         PeerState self = stateOf(ownUrls, evidence);
         if (self instanceof NoQuorum
                 || (self instanceof Empty empty && !empty.nonce().equals(nonce))) {
-            return new Wait("another process has this member's peer URL");
+            return new Wait("another process responds at this member's peer URL");
         }
         return restore == null || restore == BackupConfig.Restore.NEVER || isStandby
                 ? form(evidence)
@@ -330,24 +334,25 @@ record StartPolicy(
                     && hasThisMember(peer.cluster())
                     && !peer.cluster().isReplicaUrl(caller);
             if (!listedUrls().contains(caller) && (isVoter || state instanceof Silent)) {
-                obstacles.add(caller + ", which dials this member, " + state.describe());
+                obstacles.add(caller + ", which connects to this member, " + state.describe());
             }
         }
         if (!obstacles.isEmpty()) {
             boolean hasSurvivor = evidence.peers().values().stream().anyMatch(NoQuorum.class::isInstance);
-            return "joining needs a quorum, and a new cluster needs all initial members to be reachable and empty: "
-                    + String.join("; ", obstacles) + (hasSurvivor ? ". " + LOST_QUORUM : "");
+            return "this member can join only a cluster that has a quorum, and can bootstrap one only if all"
+                    + " initial members are reachable and empty: " + String.join("; ", obstacles)
+                    + (hasSurvivor ? ". " + LOST_QUORUM : "");
         }
         String other = findOnVolumes(evidence, evidence.data().otherData(), Empty::otherData);
         if (other != null && !isStandby) {
-            return other
-                    + ", outside its --data-dir. To continue with that data, migrate it or make it the data directory."
-                    + " Otherwise rename its subdirectory member. Then restart that member";
+            return other + ", outside its --data-dir. To continue with that data, migrate it or make it the data"
+                    + " directory. To ignore it, rename the subdirectory 'member' there. Then restart the member"
+                    + " that has the data";
         }
         String first = initial.members().firstKey();
         return first.equals(name) && !isReplica
                 ? null
-                : "all initial members are empty, and " + first + " has yet to bootstrap the cluster as a voter";
+                : "all initial members are empty; waiting for " + first + " to bootstrap the cluster as a voter";
     }
 
     private @Nullable String findOnVolumes(Evidence evidence, String own, Function<Empty, String> ofPeer) {
@@ -366,9 +371,9 @@ record StartPolicy(
         String removed = findOnVolumes(evidence, evidence.data().removedData(), Empty::removedData);
         String replica = findReplicaAhead(evidence, 1);
         if (!isStandby && removed != null) {
-            return new Wait(
-                    "a new cluster would be empty, but " + removed
-                            + " from before its removal. Rename that directory to member to continue with it, or delete it. Then restart that member");
+            return new Wait("a new cluster would be empty, but " + removed
+                    + " from before its removal. To continue with that data, rename the directory to 'member';"
+                    + " otherwise delete it. Then restart the member that has the data");
         } else if (!isStandby && replica != null) {
             return new Wait("a new cluster would be empty, but " + replica
                     + ". To keep its data, restart it with --force-new-cluster instead of --read-replica, save a snapshot and restore that."
@@ -410,8 +415,8 @@ record StartPolicy(
         } else if (archive.histories().isEmpty()) {
             return restore == BackupConfig.Restore.IF_EXISTS && history.isEmpty()
                     ? form(evidence)
-                    : new Refuse(
-                            "cannot restore the backup: --backup-url holds no backup. Correct it, or set --backup-restore=never to start empty");
+                    : new Refuse("cannot restore the backup: --backup-url holds no backup. Correct the URL, or set"
+                            + " --backup-restore=never to start empty");
         }
         for (History branch : archive.histories()) {
             if (branch.name().equals(history)) {
@@ -421,7 +426,7 @@ record StartPolicy(
         List<History> current =
                 archive.histories().stream().filter(History::isCurrent).toList();
         if (!history.isEmpty() && !wasHistoryUsed(archive)) {
-            return refuseToChoose("--backup-restore-history names no history of the archive", archive);
+            return refuseToChoose("--backup-restore-history does not match any history in the archive", archive);
         }
         return current.size() == 1
                 ? restore(evidence, current.getFirst(), false)
@@ -464,8 +469,8 @@ record StartPolicy(
         for (List<ServerUrl> voter : unlisted) {
             PeerState state = stateOf(voter, evidence);
             if (state instanceof Quorum) {
-                return new Wait("the cluster of the backup is running: its voter " + voter.getFirst() + " has a quorum."
-                        + " Stop that cluster, or give this one another --backup-url");
+                return new Wait("the cluster that wrote the backup is still running: its voter " + voter.getFirst()
+                        + " has a quorum. Stop that cluster, or give this one another --backup-url");
             } else if (state instanceof Silent ? wasMember : !(state instanceof Empty)) {
                 obstacles.add(
                         "its voter " + voter.getFirst() + " is not in --initial-cluster, and " + state.describe());
@@ -474,14 +479,13 @@ record StartPolicy(
         String replica = findReplicaAhead(evidence, branch.end().revision());
         if (replica != null) {
             obstacles.add(replica
-                    + ", which it serves if it is restarted with --force-new-cluster instead of --read-replica");
+                    + " (to get at that data, restart the replica with --force-new-cluster instead of --read-replica)");
         }
         return chosen || obstacles.isEmpty()
                 ? new Restore(branch)
-                : new Wait("the cluster of the backup may have more than " + branch.description() + ": "
-                        + String.join("; ", obstacles) + ". Start its members, or if they are lost, set "
-                        + choice(branch)
-                        + " and restart this member. The Helm chart's value is backup.history");
+                : new Wait("the cluster that wrote the backup may have later changes than " + branch.description()
+                        + ": " + String.join("; ", obstacles) + ". Start its members, or if they are lost, set "
+                        + choice(branch) + " and restart this member. The Helm chart's value is backup.history");
     }
 
     // ---- Peers

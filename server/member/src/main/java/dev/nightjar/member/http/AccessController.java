@@ -106,7 +106,7 @@ public final class AccessController implements HttpHandler {
     private boolean admit(HttpExchange exchange) {
         String host = hostName(exchange.header("host"));
         if (exchange.tlsSession() == null && !hosts.isEmpty() && !matches(hosts, host)) {
-            rejectHost(exchange, host, "Add it to --host-whitelist");
+            rejectHost(exchange, host, "Add the name to --host-whitelist");
             return false;
         }
         RequestSource source = new RequestSource(exchange);

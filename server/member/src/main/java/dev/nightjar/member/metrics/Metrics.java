@@ -68,10 +68,12 @@ public final class Metrics {
             "etcd_server_read_indexes_failed_total", "Read index requests that failed and were retried.");
     final Counter lateHeartbeats = registry.counter(
             "etcd_server_heartbeat_send_failures_total", "Leader heartbeats sent more than one interval late.");
-    final Counter learnersPromoted =
-            registry.counter("etcd_server_learner_promote_successes", "Successful learner promotions via this member.");
+    final Counter learnersPromoted = registry.counter(
+            "etcd_server_learner_promote_successes", "Successful learner promotions requested through this member.");
     final Counter promotionFailures = registry.counter(
-            "etcd_server_learner_promote_failures", "Failed learner promotions via this member.", "Reason");
+            "etcd_server_learner_promote_failures",
+            "Failed learner promotions requested through this member.",
+            "Reason");
     final Gauge installingSnapshots = registry.gauge(
             "etcd_server_snapshot_apply_in_progress_total",
             "1 while a received snapshot is being installed, otherwise 0.");
@@ -115,7 +117,8 @@ public final class Metrics {
     final CallbackMetric dbTotalSizeInUse =
             registry.callbackGauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Size of the live data in the store.");
     final CallbackMetric indexBytes = registry.callbackGauge(
-            "nightjar_store_index_bytes", "Off-heap memory of the key index, with a reserve for deleting all keys.");
+            "nightjar_store_index_bytes",
+            "Off-heap memory of the key index, including the reserve that deleting all keys would need.");
     final CallbackMetric deletedBytes = registry.callbackGauge(
             "nightjar_store_removed_bytes", "Disk space held by deleted files that are still in use by readers.");
     public final CallbackMetric scrubbedBytes =
@@ -159,7 +162,7 @@ public final class Metrics {
             1,
             13);
     final CallbackMetric openReads =
-            registry.callbackGauge("etcd_mvcc_db_open_read_transactions", "Revisions pinned by open reads.");
+            registry.callbackGauge("etcd_mvcc_db_open_read_transactions", "Revisions that open reads are still using.");
 
     // Leases
 
@@ -180,8 +183,8 @@ public final class Metrics {
     final CallbackMetric watchStreams =
             registry.callbackGauge("etcd_debugging_mvcc_watch_stream_total", "Open watch streams.");
     final CallbackMetric watchers = registry.callbackGauge("etcd_debugging_mvcc_watcher_total", "Watchers.");
-    final CallbackMetric slowWatchers =
-            registry.callbackGauge("etcd_debugging_mvcc_slow_watcher_total", "Unsynced and victim watchers.");
+    final CallbackMetric slowWatchers = registry.callbackGauge(
+            "etcd_debugging_mvcc_slow_watcher_total", "Watchers that are behind: unsynced watchers and victims.");
     final CallbackMetric events =
             registry.callbackCounter("etcd_debugging_mvcc_events_total", "Events sent to watchers.");
     final CallbackMetric watcherStates = registry.callbackGauge(
@@ -190,13 +193,13 @@ public final class Metrics {
             "state");
     final CallbackMetric watchLag = registry.callbackGauge(
             "nightjar_watch_lag_revisions",
-            "Lag of unsynced and victim watchers: median, 99th percentile and maximum.",
+            "Revisions by which unsynced and victim watchers are behind: median, 99th percentile and maximum.",
             "quantile");
     final CallbackMetric watchQueuedBytes =
             registry.callbackGauge("nightjar_watch_queued_bytes", "Bytes queued on watch streams.");
     final CallbackMetric stalledStreams = registry.callbackGauge(
             "nightjar_watch_stalled_streams",
-            "Watch streams with pending events that have not been read for 30 seconds.");
+            "Watch streams whose client has not read its pending events for 30 seconds.");
     final Gauge subscriptions = registry.gauge(
             "nightjar_subscriptions", "Open subscriptions. Each also counts as a watch stream with one watcher.");
     final Counter subscriptionResets = registry.counter(
@@ -207,8 +210,8 @@ public final class Metrics {
             registry.counter("nightjar_watch_sent_bytes_total", "Bytes of watch responses sent.");
     final CallbackMetric catchUpScans =
             registry.callbackCounter("nightjar_watch_catch_up_scans_total", "History scans for unsynced watchers.");
-    final CallbackMetric catchUpChanges =
-            registry.callbackCounter("nightjar_watch_catch_up_changes_total", "Changes read by catch-up scans.");
+    final CallbackMetric catchUpChanges = registry.callbackCounter(
+            "nightjar_watch_catch_up_changes_total", "Changes that history scans have read for unsynced watchers.");
 
     // Client requests
 
@@ -229,25 +232,30 @@ public final class Metrics {
             registry.histogram("etcd_server_range_duration_seconds", "Range read latency.", 0.0001, 20, "success");
     final CallbackMetric resourceUsed = registry.callbackGauge(
             "nightjar_resource_used",
-            "Bytes of heap or off-heap memory, or file descriptors, that clients and the replicated state hold.",
+            "Heap bytes, off-heap bytes or file descriptors in use by clients and the replicated state.",
             "resource",
             "use");
     final CallbackMetric resourceLimit =
-            registry.callbackGauge("nightjar_resource_limit", "The limit on all uses of a resource.", "resource");
+            registry.callbackGauge("nightjar_resource_limit", "The limit on the total use of a resource.", "resource");
     final CallbackMetric resourceLongLivedLimit = registry.callbackGauge(
-            "nightjar_resource_long_lived_limit", "The limit on connections, streams and state together.", "resource");
+            "nightjar_resource_long_lived_limit",
+            "The part of that limit that connections, streams and the replicated state may use together.",
+            "resource");
     final CallbackMetric stateMemory = registry.callbackGauge(
             "nightjar_state_memory_bytes",
-            "Memory of the replicated state: leases and long keys on the heap, and the key index off it.",
+            "Memory of the replicated state: heap for leases and long keys, off-heap for the key index.",
             "resource");
     final CallbackMetric stateMemoryLimit = registry.callbackGauge(
             "nightjar_state_memory_limit_bytes",
-            "The smallest limit on the replicated state among this member and the voters.",
+            "The lowest memory limit for the replicated state among this member and the voters.",
             "resource");
     final CallbackMetric resourceRejections = registry.callbackCounter(
             "nightjar_resource_rejections_total", "Calls and watchers rejected for lack of a resource.", "use");
     final CallbackMetric resourceEvictions = registry.callbackCounter(
-            "nightjar_resource_evictions_total", "Calls and connections ended because they stalled or hogged.", "use");
+            "nightjar_resource_evictions_total",
+            "Calls and connections that were ended because their client was stalled or used too much of a"
+                    + " resource.",
+            "use");
     public final CallbackMetric auditDropped = registry.callbackCounter(
             "nightjar_audit_dropped_total",
             "Audit log lines dropped because of a slow or full disk, or a flood of denials.");
@@ -257,32 +265,35 @@ public final class Metrics {
     public final CallbackMetric backupRevision = registry.callbackGauge(
             "nightjar_backup_revision", "Newest revision that can be restored from the backup; 0 if none is known.");
     public final CallbackMetric backupForked = registry.callbackGauge(
-            "nightjar_backup_forked", "1 if this member uploads the backup and the archive has moved on without it.");
+            "nightjar_backup_forked",
+            "1 if this member uploads the backup and another server has also written to the archive.");
     public final CallbackMetric backupUploadedBytes = registry.callbackCounter(
             "nightjar_backup_uploaded_bytes_total", "Bytes that this member has uploaded to the backup archive.");
     public final CallbackMetric backupFailures =
             registry.callbackCounter("nightjar_backup_failures_total", "Failed backup attempts of this member.");
     final CallbackMetric standbyState = registry.callbackGauge(
             "nightjar_standby_state",
-            "1 for the state of a cluster that is or was a standby, and 0 for the others.",
+            "1 for the current state of a standby or former standby, and 0 for the other states.",
             "state");
     final CallbackMetric standbySourceUp = registry.callbackGauge(
             "nightjar_standby_source_up", "1 while this cluster is a standby that follows its source.");
     final CallbackMetric standbyLag = registry.callbackGauge(
             "nightjar_standby_lag_seconds",
-            "For how long a change of the source has been missing, or may have been. Exact on the leader, to one second.");
+            "How long the standby has been, or may have been, behind its source. Accurate to one second"
+                    + " on the leader.");
     final CallbackMetric standbyVerifiedRevision = registry.callbackGauge(
             "nightjar_standby_verified_revision",
             "Last revision at which the hashes of the standby and its source were equal.");
     final CallbackMetric standbyVerifiedTime = registry.callbackGauge(
-            "nightjar_standby_verified_timestamp_seconds", "When those hashes were compared; 0 if they never were.");
+            "nightjar_standby_verified_timestamp_seconds",
+            "Unix time when the hashes of the standby and its source were last equal, or 0.");
     final CallbackMetric standbySnapshots = registry.callbackCounter(
             "nightjar_standby_snapshots_total", "Snapshots of the source that this member has downloaded.");
-    final CallbackMetric standbyHeldLeases =
-            registry.callbackGauge("nightjar_standby_held_leases", "Leases from the source that do not expire yet.");
+    final CallbackMetric standbyHeldLeases = registry.callbackGauge(
+            "nightjar_standby_held_leases", "Leases copied from the source whose TTL is not counting down yet.");
     final CallbackMetric standbyConflict = registry.callbackGauge(
             "nightjar_standby_conflict",
-            "1 if the source has revisions that this promoted cluster lacks, until --standby-of is removed.");
+            "1 if the source has revisions that this promoted cluster lacks. Removing --standby-of resets it.");
     private final Counter clientRequests = registry.counter(
             "etcd_server_client_requests_total", "Accepted calls by client version.", "client_api_version", "type");
     private final Map<String, ClientRequests> requestsByVersion = new ConcurrentHashMap<>();

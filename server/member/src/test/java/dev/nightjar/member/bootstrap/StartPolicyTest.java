@@ -52,18 +52,18 @@ class StartPolicyTest {
         0/3                      | joining | 1=rebuilt                 | Discard
         0/3                      | empty   | 1=quorum                  | Join
         3/3 read-replica=true    | empty   | 1=quorum                  | Join
-        3/3 read-replica=true    | empty   | 0=empty 1=empty 2=empty   | Wait.*n-0 has yet to bootstrap
+        3/3 read-replica=true    | empty   | 0=empty 1=empty 2=empty   | Wait.*waiting for n-0 to bootstrap
         1/1                      | empty   | 0=quorum                  | Refuse.*does not list n-1
         0/3                      | empty   | 1=empty 2=empty           | Form
-        1/3                      | empty   | 0=empty 2=empty           | Wait.*n-0 has yet to bootstrap
+        1/3                      | empty   | 0=empty 2=empty           | Wait.*waiting for n-0 to bootstrap
         0/3                      | empty   | 1=empty                   | Wait.*n-2 does not respond
         0/3                      | empty   | 1=empty 2=data:60         | Wait.*n-2 has data .*revision 60.*--force-new-cluster
         0/3                      | empty   | 1=empty 2=joining         | Wait.*restart it
         0/3                      | empty   | 1=empty 2=other-flags     | Wait.*another --name
         0/1                      | empty   | 0=other-flags             | Wait.*another process
         0/1                      | empty   | <1=quorum                 | Join
-        0/1                      | empty   | <1=data:60                | Wait.*dials this member
-        0/1                      | empty   | <1=silent                 | Wait.*dials this member
+        0/1                      | empty   | <1=data:60                | Wait.*connects to this member
+        0/1                      | empty   | <1=silent                 | Wait.*connects to this member
         0/1                      | empty   | <1=foreign                | Form
         0/1                      | empty   | <3=replica:60             | Wait.*read replica
         0/1                      | other   |                           | Wait.*n-0 has data in /v/default.etcd
@@ -99,19 +99,19 @@ class StartPolicyTest {
         0/1 backup-restore=always    | 1=empty                       | 60         | Wait.*n-2.*not in --initial-cluster.*history=h/e60/60
         0/1 backup-restore=always    | 1=empty 2=empty               | 60         | Restore
         0/1 backup-restore=always    |                               | elsewhere  | Restore
-        0/1 backup-restore=always    | 4=foreign                     | elsewhere  | Wait.*is running
+        0/1 backup-restore=always    | 4=foreign                     | elsewhere  | Wait.*is still running
         0/3 backup-restore=always    | 1=empty 2=empty               | 60 70      | Refuse.*history=h/e60/60 .*history=h/e70/70
         0/3 backup-restore=always    | 1=empty 2=empty               | 60 -70     | Restore.*revision=60
         0/3 backup-restore=always backup-restore-history=h/e70/70 | 1=empty 2=empty | 60 -70 | Restore.*revision=70
         0/3 backup-restore=always backup-restore-history=h/e70/69 | 1=empty 2=empty | 60 70  | Refuse.*more than one
-        0/3 backup-restore=always backup-restore-history=h/e70/69 | 1=empty 2=empty | 60 -70 | Refuse.*names no history
+        0/3 backup-restore=always backup-restore-history=h/e70/69 | 1=empty 2=empty | 60 -70 | Refuse.*does not match any history
         0/3 backup-restore=always backup-restore-history=h/old/10 | 1=empty 2=empty | 60     | Restore
-        0/3 backup-restore=always backup-restore-history=typo     | 1=empty 2=empty | 60     | Refuse.*names no history
+        0/3 backup-restore=always backup-restore-history=typo     | 1=empty 2=empty | 60     | Refuse.*does not match any history
         0/1 backup-restore=always backup-restore-history=h/e60/60 |                 | 60     | Restore
         0/1 backup-restore=always backup-restore-history=h/old/10 |                 | 60     | Wait
-        0/1 backup-restore=always backup-restore-history=h/e60/60 | 1=foreign       | 60     | Wait.*is running
+        0/1 backup-restore=always backup-restore-history=h/e60/60 | 1=foreign       | 60     | Wait.*is still running
         0/1 backup-restore=always initial-cluster-state=new       |                 | elsewhere | Restore
-        0/1 backup-restore=always initial-cluster-state=new       | 1=quorum        | 60     | Refuse.*is running
+        0/1 backup-restore=always initial-cluster-state=new       | 1=quorum        | 60     | Refuse.*is still running
         0/1 initial-cluster-state=new                             |                 | 60     | Start
         """)
     void empty_member_with_a_backup(String flags, @Nullable String peers, String archive, String expected) {
@@ -122,17 +122,17 @@ class StartPolicyTest {
     @CsvSource(delimiter = '|', textBlock = """
         true  | data    | 1=empty 2=empty |            | Force.abandoned=..]
         true  | data    | 1=data:50       | 50         | Force.abandoned=..]
-        true  | data    | 1=data:60       |            | Refuse.*revision 60; force that one.*=at-50
+        true  | data    | 1=data:60       |            | Refuse.*revision 60; use --force-new-cluster on that member.*=at-50
         true  | data    |                 | 60         | Refuse.*from revision 50.*up to revision 60.*restore it instead.*=at-50
         true  | data    |                 | later-term | Refuse.*=at-50
         true  | data    |                 | -60 40     | Force.abandoned=..]
         true  | data    |                 | unreadable | Refuse.*cannot be read.*=at-50
         at-50 | data    | 1=data:60       | 60         | Force.*revision=60
         at-50 | forced  |                 | unreadable | Force
-        at-49 | data    |                 |            | Start.*has been used.*=at-50
-        true  | forced  |                 |            | Start.*has been used.*=at-50
-        true  | forced  |                 | 60         | Start.*has been used.*up to revision 60.*=at-50
-        true  | forced  | 1=data:60       |            | Start.*has been used.*force that one.*=at-50
+        at-49 | data    |                 |            | Start.*has already been used.*=at-50
+        true  | forced  |                 |            | Start.*has already been used.*=at-50
+        true  | forced  |                 | 60         | Start.*has already been used.*up to revision 60.*=at-50
+        true  | forced  | 1=data:60       |            | Start.*has already been used.*use --force-new-cluster on that member.*=at-50
         true  | forced  |                 | later-term | Wait.*later changes
         at-50 | data    | 1=quorum        |            | Start.*has a quorum
         true  | data    | 1=removed       |            | MoveAside
@@ -190,7 +190,7 @@ class StartPolicyTest {
 
         assertThat(StartWorld.policy(0, 1, Map.of()).decide(evidence))
                 .asString()
-                .contains("listening");
+                .contains("waiting briefly");
     }
 
     private static void check(String flags, String volume, @Nullable String peers, String archive, String expected) {

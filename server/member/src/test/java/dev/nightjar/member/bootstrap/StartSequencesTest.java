@@ -333,7 +333,9 @@ class StartSequencesTest {
                 if (pod.phase == Phase.ABSENT || pod.phase == Phase.RUNNING) {
                     continue;
                 }
-                if (pod.message.contains("empty the directory") || pod.message.contains("before its removal")) {
+                if (pod.message.contains("empty the directory")
+                        || pod.message.contains("empty this member's data directory")
+                        || pod.message.contains("before its removal")) {
                     pods.forEach(any -> any.hasRemovedData = false);
                     loseVolume(pod);
                 } else if (choice.find()) {

@@ -40,15 +40,7 @@ class MetricsPageTest {
             <!-- Generated from server/metrics by MetricsPageTest. Do not edit. -->
 
             `/metrics` serves the following metrics in the Prometheus text format. See
-            [monitoring](../operating/monitoring.md) for the ones to alert on.
-
-            - `etcd_*` and `grpc_*` have etcd's names, types and buckets, so etcd's dashboards and alert rules work unchanged.
-              `etcd_debugging_*` may change between releases.
-            - `go_*` report the equivalent JVM statistic, or a constant if there is none.
-            - `nightjar_*` do not exist in etcd.
-
-            | Name | Type | Labels | Description |
-            |---|---|---|---|
+            [monitoring](../operating/monitoring.md) for the ones to alert on. Labels are shown in braces after the name.
             """);
         Metrics metrics = new Metrics();
         new GrpcMetrics(metrics, List.of(), true);
@@ -56,13 +48,47 @@ class MetricsPageTest {
         metrics.registry
                 .scrape()
                 .forEach(family -> families.put(family.getMetadata().getOriginalName(), family));
-        families.forEach((name, family) -> out.append("| `%s` | %s | %s | %s |\n"
-                .formatted(
-                        name,
-                        type(family),
-                        String.join(", ", metrics.registry.labelNames(name)),
-                        family.getMetadata().getHelp())));
+        for (Section section : Section.values()) {
+            out.append("\n## %s\n\n%s\n\n".formatted(section.title, section.introduction));
+            families.forEach((name, family) -> {
+                if (Section.of(name) == section) {
+                    String labels = String.join(",", metrics.registry.labelNames(name));
+                    out.append("- `%s%s` (%s): %s\n"
+                            .formatted(
+                                    name,
+                                    labels.isEmpty() ? "" : "{" + labels + "}",
+                                    type(family),
+                                    family.getMetadata().getHelp()));
+                }
+            });
+        }
         return out.toString();
+    }
+
+    private enum Section {
+        ETCD(
+                "Metrics that etcd also has",
+                "These have etcd's names, types and buckets, so etcd's dashboards and alert rules work unchanged.\n"
+                        + "`etcd_debugging_*` may change between releases."),
+        NIGHTJAR("Nightjar's own metrics", "These do not exist in etcd."),
+        PROCESS(
+                "Process and JVM metrics",
+                "`go_*` report the equivalent JVM statistic, or a constant if there is none.");
+
+        private final String title;
+        private final String introduction;
+
+        Section(String title, String introduction) {
+            this.title = title;
+            this.introduction = introduction;
+        }
+
+        static Section of(String metric) {
+            if (metric.startsWith("nightjar_")) {
+                return NIGHTJAR;
+            }
+            return metric.startsWith("etcd_") || metric.startsWith("grpc_") ? ETCD : PROCESS;
+        }
     }
 
     private static String type(MetricSnapshot family) {

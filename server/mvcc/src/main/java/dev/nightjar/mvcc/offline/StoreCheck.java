@@ -63,7 +63,7 @@ public final class StoreCheck {
     private static CheckResult checkSnapshot(ReadOnlyLog log) throws IOException {
         try (IndexSnapshotReader snapshot = log.indexSnapshot()) {
             return snapshot == null
-                    ? new CheckResult("index", "no snapshot; startup replays the whole log", List.of())
+                    ? new CheckResult("index", "no index snapshot; startup replays all segments", List.of())
                     : compare(log, snapshot);
         } catch (CorruptStoreException e) {
             return new CheckResult("index", "snapshot", List.of(Finding.of(e)));

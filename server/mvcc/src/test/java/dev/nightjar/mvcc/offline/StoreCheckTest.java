@@ -60,7 +60,7 @@ class StoreCheckTest {
         try (MvccStore store = MvccStore.open(log(files, "/store"))) {
             put(store, "a", "1");
         }
-        assertThat(check(files).getLast().detail()).contains("no snapshot");
+        assertThat(check(files).getLast().detail()).contains("no index snapshot");
         assertThat(findings(files)).isEmpty();
     }
 

@@ -137,7 +137,7 @@ public final class RetentionLimiter {
                         .addKeyValue("history-bytes", retained.historyBytes())
                         .addKeyValue("deleted-file-bytes", retained.deletedBytes())
                         .addKeyValue("replaced-index-bytes", retained.indexBytes())
-                        .log("evicting a slow reader that retains compacted data");
+                        .log("evicting a slow client whose open read prevents compacted data from being freed");
             }
             onEvicted.run();
         }

@@ -136,7 +136,9 @@ public final class StateLimit {
     /** Counts and logs the rejection of a write, and returns its error. */
     public ApiError reject(Shortage shortage) {
         pool.onStateRejected();
-        warn(shortage.usage, "the replicated state has reached its memory limit; rejecting its growth");
+        warn(
+                shortage.usage,
+                "the replicated state has reached its memory limit; rejecting writes that would enlarge it");
         return shortage.usage.error();
     }
 

@@ -60,7 +60,7 @@ public record StateUsage(Resource resource, long bytes, long limitBytes, MemberI
     String describe() {
         String share = Math.round(100.0 * bytes / limitBytes) + "% of the memory limit of member " + member;
         return resource == Resource.HEAP
-                ? "nightjar: leases and leased or long keys take " + share + "; remove some or add memory"
+                ? "nightjar: leases and leased or long keys take " + share + "; delete some of them or add memory"
                 : "nightjar: the key index takes " + share
                         + "; compact (see --auto-compaction-retention) or delete keys or add memory";
     }

@@ -12,8 +12,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Recognizes failures that are caused by corrupt files of the store or the Raft log. */
 public final class Corruption {
-    public static final String REMEDY = "remove this member and add it again with an empty data directory, or restore a"
-            + " backup if it is the only one; see docs/operating/disk-problems.md";
+    public static final String REMEDY =
+            "remove this member and add it again with an empty data directory, or restore a backup if it"
+                    + " is the only member; see docs/operating/disk-problems.md";
 
     private Corruption() {}
 

@@ -177,7 +177,7 @@ public final class DataDirectory implements AutoCloseable {
             LOG.atWarn()
                     .addKeyValue("data-dir", root)
                     .addKeyValue("error", failure.toString())
-                    .log("cannot make data files owner-only");
+                    .log("cannot restrict the permissions of the data files to their owner");
         }
     }
 

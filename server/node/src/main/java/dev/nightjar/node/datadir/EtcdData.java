@@ -89,11 +89,11 @@ final class EtcdData {
             files.addAll(walFiles(logDirectory));
         }
         if (!files.isEmpty()) {
-            throw new UnusableFilesException("the directory " + files.getFirst().getParent()
-                    + " belongs to an etcd server, but "
-                    + dataDir
-                    + " has no database member/snap/db. Move that directory away, to start empty or to restore a backup with:"
-                    + " nightjar snapshot restore backup.db " + quote("--data-dir=" + dataDir.toAbsolutePath()));
+            throw new UnusableFilesException(
+                    "the directory " + files.getFirst().getParent() + " belongs to an etcd server, but " + dataDir
+                            + " has no database file member/snap/db. Move the former directory away. Then start empty, or"
+                            + " restore a backup with: nightjar snapshot restore backup.db "
+                            + quote("--data-dir=" + dataDir.toAbsolutePath()));
         }
     }
 
@@ -121,8 +121,9 @@ final class EtcdData {
     }
 
     private static UnusableFilesException memberDirectoryAsDataDir(Path dataDir) {
-        return new UnusableFilesException(dataDir + " is not a data directory, but the subdirectory member of one."
-                + " Give it the name member, and set --data-dir to its parent");
+        return new UnusableFilesException(
+                dataDir + " is not a data directory, but the subdirectory 'member' of one. Make sure that it is named"
+                        + " 'member', and set --data-dir to its parent");
     }
 
     /** Quotes an argument for a POSIX shell if necessary. */

@@ -133,8 +133,8 @@ public final class EtcdImport implements AutoCloseable {
             found.add(dataDir.relativize(root.resolve(ORIGINAL)).toString());
         }
         if (!found.isEmpty()) {
-            throw refusal(
-                    "files of an earlier Nightjar member are left. Move them away: " + DataDirectory.abbreviate(found));
+            throw refusal("it also contains files of an earlier Nightjar member. Move them away: "
+                    + DataDirectory.abbreviate(found));
         }
         if (!EtcdData.walFiles(wal).isEmpty()) {
             FileOwnership.requireUnused(root, logDirectory);
@@ -211,9 +211,8 @@ public final class EtcdImport implements AutoCloseable {
     private void requireNotEmptied(DatabaseSummary database) throws UnusableFilesException {
         Path original = EtcdData.database(root.resolve(ORIGINAL));
         if (Files.exists(original) && database.appliedIndex() == 0) {
-            throw refusal(
-                    "etcd has created an empty database after an interrupted import. To put the real one back, run: "
-                            + moveCommand(original, EtcdData.database(root)));
+            throw refusal("etcd has created an empty database after an interrupted import. To put the original database"
+                    + " back, run: " + moveCommand(original, EtcdData.database(root)));
         }
     }
 

@@ -61,7 +61,8 @@ final class FileOwnership implements Closeable {
             throw dataLoss(root.resolve(OwnerFile.NAME) + ", which identifies this member's files, is missing");
         }
         if (recorded != null && OwnerFile.read(snapshots) == null) {
-            throw dataLoss(snapshots + ", which holds the vote and the snapshots, is missing or not this member's");
+            throw dataLoss(
+                    snapshots + ", which holds the Raft vote and snapshots, is missing or belongs to another member");
         }
         OwnerFile known = recorded == null ? logOwner : recorded;
         long incarnation = known == null ? ThreadLocalRandom.current().nextLong() | 1 : known.incarnation();
@@ -97,8 +98,9 @@ final class FileOwnership implements Closeable {
 
     private static UnusableFilesException missingLog(Path wal, @Nullable OwnerFile recorded) {
         String previous = recorded == null ? "" : " It was last in " + recorded.location() + ".";
-        return dataLoss("the log in " + wal + " is missing." + previous + " If the log is stored elsewhere, name its"
-                + " directory with --wal-dir; a copy of a data directory needs its own copy of the log");
+        return dataLoss(
+                "the Raft log in " + wal + " is missing." + previous + " If the log is stored elsewhere, name its"
+                        + " directory with --wal-dir; a copy of a data directory needs its own copy of the log");
     }
 
     private static UnusableFilesException dataLoss(String reason) {
@@ -123,7 +125,7 @@ final class FileOwnership implements Closeable {
                     "the directory " + logDirectory + " cannot be used for the log of a new member: it is not empty ("
                             + DataDirectory.abbreviate(content) + ")";
             throw hasLog(logDirectory)
-                    ? dataLoss(reason + ". It holds a log, but " + root + " is not that log's data directory")
+                    ? dataLoss(reason + ". It holds a Raft log that does not belong to " + root)
                     : new UnusableFilesException(reason);
         }
     }

@@ -301,8 +301,9 @@ public final class MemberInitializer {
                     .values()) {
                 if (logDirectory != null || isLinkOrMount(directory)) {
                     throw new UnusableFilesException(
-                            "this member is no longer part of its cluster, and its files cannot be"
-                                    + " moved aside because of --wal-dir, a link or a mount point. Empty its directories to let it join again");
+                            "this member is no longer part of its cluster, and its files cannot be moved aside"
+                                    + " automatically, because it uses --wal-dir, a link or a mount point. Empty its directories to"
+                                    + " let it join again");
                 }
             }
             try (LockFile _ = DataDirectory.lock(root)) {
@@ -362,7 +363,7 @@ public final class MemberInitializer {
             RaftFiles.forceNewCluster(
                     soleVoter(directory), StartingPoint.termAt(nowMillis), List.of(keepOnlyEntry(self)));
         } catch (IOException e) {
-            throw new UnusableFilesException("cannot open the log: " + e.getMessage(), e);
+            throw new UnusableFilesException("cannot open the Raft log: " + e.getMessage(), e);
         }
     }
 

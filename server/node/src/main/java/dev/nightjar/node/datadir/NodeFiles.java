@@ -148,7 +148,7 @@ public final class NodeFiles implements AutoCloseable {
                 .log("opened backend db");
         if (opened.appliedIndex() > 0 && !FileOwnership.hasLog(directory.wal())) {
             opened.close();
-            throw new LostStateException("the log in " + directory.wal()
+            throw new LostStateException("the Raft log in " + directory.wal()
                     + " is missing, but the store has applied entry " + opened.appliedIndex());
         }
         return opened;
@@ -234,7 +234,7 @@ public final class NodeFiles implements AutoCloseable {
             }
         } catch (IOException e) {
             throw new UnusableFilesException(
-                    "cannot open the log: " + Corruption.describe(MemberLostException.wrapIfDataLoss(e)), e);
+                    "cannot open the Raft log: " + Corruption.describe(MemberLostException.wrapIfDataLoss(e)), e);
         }
     }
 
@@ -268,7 +268,7 @@ public final class NodeFiles implements AutoCloseable {
         long applied = store.appliedIndex();
         long end = applied == 0 ? 0 : log.lastIndex();
         if (end < applied) {
-            throw new LostStateException("the log in " + directory.wal() + " ends at entry " + end
+            throw new LostStateException("the Raft log in " + directory.wal() + " ends at entry " + end
                     + ", but the store in " + directory.store() + " has applied entry " + applied);
         }
     }
@@ -285,8 +285,8 @@ public final class NodeFiles implements AutoCloseable {
         if (!registered.isEmpty()
                 && !members.isEmpty()
                 && members.stream().noneMatch(member -> registered.contains(member.value()))) {
-            throw new IOException("the log in " + directory.wal() + " belongs to a different cluster than the store in "
-                    + directory.store());
+            throw new IOException("the Raft log in " + directory.wal()
+                    + " belongs to a different cluster than the store in " + directory.store());
         }
     }
 

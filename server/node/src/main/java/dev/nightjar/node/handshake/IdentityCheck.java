@@ -69,14 +69,18 @@ public final class IdentityCheck implements Handshake {
 
     /** Why two members cannot be peers. */
     private enum Conflict {
-        SELF_REPLACED("member %1$s has already been bootstrapped: member %2$s knows it from another data directory"),
+        SELF_REPLACED("member %1$s has already been bootstrapped: member %2$s has seen it with a different data"
+                + " directory"),
         PEER_REPLACED("member %2$s has a different data directory than before"),
-        UNRELATED("members %1$s and %2$s know other data directories of their peers: they have different histories"),
+        UNRELATED("members %1$s and %2$s have seen their peers with different data directories: they have"
+                + " different histories"),
         OTHER_INITIAL_STATE(
                 "members %1$s and %2$s began with different data: restore all members from the same snapshot, or to the same point of the same backup"),
-        SELF_OUTDATED("the data directory of member %1$s is an outdated copy: member %2$s knows a later start of it"),
+        SELF_OUTDATED("the data directory of member %1$s is an outdated copy: member %2$s has seen it run with"
+                + " newer data"),
         FORKED("members %1$s and %2$s applied different entries: they have different histories"),
-        PEER_OUTDATED("the data directory of member %2$s is an outdated copy: member %1$s knows a later start of it");
+        PEER_OUTDATED("the data directory of member %2$s is an outdated copy: member %1$s has seen it run with"
+                + " newer data");
 
         private final String format;
 
@@ -251,11 +255,11 @@ public final class IdentityCheck implements Handshake {
         try {
             Hello hello = Hello.decodeFromPeer(bytes);
             if (hello.runOf(peer.value()).incarnation() == 0) {
-                throw rejection("the hello does not name its sender");
+                throw rejection("the peer's handshake does not identify its sender");
             }
             return hello;
         } catch (BufferUnderflowException e) {
-            throw new PeerException(PeerException.Reason.REFUSED, "the hello is missing or truncated", e);
+            throw new PeerException(PeerException.Reason.REFUSED, "the peer's handshake is missing or truncated", e);
         }
     }
 
@@ -324,10 +328,10 @@ public final class IdentityCheck implements Handshake {
         if (!atFault && !isOutvoted(peer, conflict, local, remote)) {
             throw reject(
                     peer,
-                    "rejected peer with lost or foreign data",
+                    "rejected a peer that has lost its data or has a different history",
                     conflict == Conflict.SELF_REPLACED
-                            ? "member " + peer + " belongs to another history, in which member " + self
-                                    + " has another data directory"
+                            ? "member " + peer + " belongs to a different history, in which member " + self
+                                    + " has a different data directory"
                             : reason);
         }
         if (conflict == Conflict.SELF_OUTDATED) {

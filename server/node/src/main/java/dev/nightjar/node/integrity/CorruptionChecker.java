@@ -171,8 +171,9 @@ public final class CorruptionChecker {
         if (!raft.isReadReplica()) {
             corrupt.forEach(this::raiseAlarm);
         } else if (comparison.isOutvoted(raft.identity().memberId())) {
-            stopMember.accept(new IllegalStateException("the data of this read replica differs from the voters';"
-                    + " remove it from the cluster, delete its data and add it again"));
+            stopMember.accept(new IllegalStateException(
+                    "the data of this read replica differs from that of the voters; remove the replica from the"
+                            + " cluster, delete its data and add it again"));
         }
         return true;
     }

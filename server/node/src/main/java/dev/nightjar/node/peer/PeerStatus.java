@@ -111,7 +111,8 @@ final class PeerStatus {
             LOG.atWarn()
                     .addKeyValue("remote-peer-id", peer.toString())
                     .addKeyValue("error", error)
-                    .log("cannot connect to the peer URL of a running member; using its connections to this member");
+                    .log("cannot connect to the peer URL of a running member; using the connections that it has opened"
+                            + " to this member instead");
         }
     }
 

@@ -56,7 +56,7 @@ public record StandbyHost(
     @Override
     public @Nullable String checkCapacity() {
         if (!registries.alarms().all().isEmpty()) {
-            return "the standby has an alarm";
+            return "the standby has an active alarm";
         }
         if (store.sizeInUseBytes() >= quotaBytes) {
             return "the standby has reached --quota-backend-bytes";

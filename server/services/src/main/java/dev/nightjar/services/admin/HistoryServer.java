@@ -57,7 +57,7 @@ public final class HistoryServer implements MethodRegistry.Service {
         KeyRange range = key.length == 0 ? null : KeyRange.of(key, end);
         if (range == null) {
             call.finish(Status.INVALID_ARGUMENT.withDescription(
-                    "range: needs a key, and a range_end that is empty, greater or one zero byte"));
+                    "range: must have a key, and a range_end that is empty, greater than the key, or one zero byte"));
             return;
         }
         if (request.getMinRevision() < 0 || request.getMaxRevision() < 0 || request.getLimit() < 0) {

@@ -60,7 +60,7 @@ final class SnapshotCall extends ServerStreamCall<SnapshotRequest> implements Ch
     private static final int THROTTLE_DELAY_FACTOR = 1;
 
     static final Status BLOCKS_OTHERS = Status.RESOURCE_EXHAUSTED.withDescription(
-            "etcdserver: the snapshot was read too slowly, other clients wait for the end of it");
+            "etcdserver: the snapshot was read too slowly and was holding up other clients");
 
     private final ChunkSender sender;
     private final Registration registration;

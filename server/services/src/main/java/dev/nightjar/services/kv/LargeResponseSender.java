@@ -38,7 +38,7 @@ final class LargeResponseSender {
     static final long MAX_MESSAGE_BYTES = Integer.MAX_VALUE;
 
     static final Status NO_MEMORY = Status.RESOURCE_EXHAUSTED.withDescription(
-            "etcdserver: no memory for the response, other responses wait for their clients");
+            "etcdserver: no memory for the response, because other clients have not read their responses yet");
 
     /** Ten seconds of retries, in which other responses complete unless their clients have stalled. */
     private static final int MAX_MEMORY_RETRIES = 500;

@@ -112,7 +112,8 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
         // Unavailable makes clients reconnect.
         this.registration = authorization.limitRetention(
                 stream::retention,
-                () -> finish(Status.UNAVAILABLE.withDescription("etcdserver: a long response was read too slowly")));
+                () -> finish(
+                        Status.UNAVAILABLE.withDescription("etcdserver: a large watch response was read too slowly")));
         registration.markNotResumable(); // the revision may have been compacted since the response began
     }
 

@@ -55,7 +55,7 @@ public final class RecordRestore implements RestoreSource {
             long compacted = compactedRevision.getAsLong();
             long revision = Math.max(writer.revision(), Math.max(raisedRevision, compacted));
             if (revision > StoreRestore.MAX_REVISION - revisionBump) {
-                throw new IOException("the raised revision exceeds the maximum of " + StoreRestore.MAX_REVISION);
+                throw new IOException("the bumped revision exceeds the maximum of " + StoreRestore.MAX_REVISION);
             }
             if (revisionBump > 0) {
                 revision += revisionBump;

@@ -194,7 +194,7 @@ public final class SourceSnapshot {
 
         private String describe(ByteString key) {
             return "its key \"" + key.substring(0, Math.min(key.size(), 200)).toStringUtf8()
-                    + "\" has another history up to revision " + ownRevision;
+                    + "\" has a different history up to revision " + ownRevision;
         }
 
         @Nullable

@@ -225,8 +225,8 @@ final class InProcessCall implements RawCall, CallAccount.Owner, RequestReservat
         long length = bytes.getUnsignedInt(bytes.readerIndex() + 1);
         bytes.skipBytes(MessageDeframer.PREFIX_BYTES);
         if (length > Math.min(maxResponseBytes, Integer.MAX_VALUE - 8)) {
-            fail(Status.RESOURCE_EXHAUSTED.withDescription(
-                    "a response of " + length + " bytes does not fit into a sixth of the memory budget"));
+            fail(Status.RESOURCE_EXHAUSTED.withDescription("a response of " + length
+                    + " bytes does not fit into the limit for one response, which is a sixth of the memory budget"));
             return null;
         }
         return Unpooled.wrappedBuffer(new byte[(int) length]).clear();

@@ -495,7 +495,12 @@ public final class ResourcePool {
         long now = nanoTime();
         long next = nextEvictionLogNanos.get(use.ordinal());
         if (now - next >= 0 && nextEvictionLogNanos.compareAndSet(use.ordinal(), next, now + EVICTION_LOG_NANOS)) {
-            log(victim.account, victim.resource, use, amount, "resource limit reached; evicting who stalls or hogs");
+            log(
+                    victim.account,
+                    victim.resource,
+                    use,
+                    amount,
+                    "resource limit reached; evicting a client that is stalled or uses too much of the resource");
         }
     }
 

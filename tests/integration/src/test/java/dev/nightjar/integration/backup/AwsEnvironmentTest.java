@@ -165,7 +165,7 @@ class AwsEnvironmentTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"'', add that to AWS_CA_BUNDLE", "missing, cannot read the CA bundle"})
+    @CsvSource({"'', to the file that AWS_CA_BUNDLE names", "missing, cannot read the CA bundle"})
     void error_names_the_ca_bundle(String bundle, String error) {
         assertThat(list(
                         "AWS_CA_BUNDLE=" + bundle,

@@ -275,7 +275,7 @@ class DivergedHistoriesTest {
             assertThat(isForked(old)).isFalse();
 
             assertThatThrownBy(() -> LocalCluster.start(settings(1, "archive").with("backup-restore", "if-exists")))
-                    .hasMessageContaining("the cluster of the backup is running");
+                    .hasMessageContaining("the cluster that wrote the backup is still running");
             Restores.deleteClusterRecords(directory.resolve("archive"));
             try (LocalCluster next = LocalCluster.start(settings(1, "archive").with("backup-restore", "if-exists"))) {
                 Await.until("the report of the replaced pod", Restores.TIMEOUT, () -> isForked(old));

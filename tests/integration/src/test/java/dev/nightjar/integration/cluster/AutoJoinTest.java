@@ -168,7 +168,7 @@ class AutoJoinTest {
 
         twin.kill();
         twin.start("initial-cluster", list(List.of(a, b, twin)));
-        twin.awaitReason("has other peer URLs");
+        twin.awaitReason("has different peer URLs");
 
         c.start();
         assertThat(c.server().memberId()).isEqualTo(id);
@@ -176,12 +176,12 @@ class AutoJoinTest {
         twin.kill();
         c.wipe();
         c.start("read-replica", "true");
-        c.awaitReason("has another role");
+        c.awaitReason("has a different role");
         c.kill();
         c.start("initial-cluster-token", "other");
-        c.awaitReason("it has another --initial-cluster-token");
+        c.awaitReason("the joining member has a different --initial-cluster-token");
         twin.start("initial-advertise-peer-urls", c.peerUrl());
-        twin.awaitReason("it finds another process");
+        twin.awaitReason("a process other than the joining member responds");
         assertThat(a.voters()).containsExactly("a", "b", "c");
     }
 
@@ -252,7 +252,7 @@ class AutoJoinTest {
 
         twin.start("initial-advertise-peer-urls", a.peerUrl());
 
-        twin.awaitReason("another process has this member's peer URL");
+        twin.awaitReason("another process responds at this member's peer URL");
     }
 
     @Test
@@ -336,7 +336,8 @@ class AutoJoinTest {
 
             assertThat(c.keys()).isEqualTo(keys);
             assertThat(c.revision()).isStrictlyBetween(revision, 10_000_000L);
-            assertThat(replica.server().stopped().get()).hasMessageContaining("continues without this member");
+            assertThat(replica.server().stopped().get())
+                    .hasMessageContaining("have formed a quorum without this member");
             replica.kill();
             replica.start(replicaFlags);
             assertThat(replica.keys()).isEqualTo(keys);

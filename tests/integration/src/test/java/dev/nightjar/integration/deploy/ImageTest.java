@@ -123,7 +123,7 @@ class ImageTest {
     void swap_is_refused_if_its_user_cannot_look_for_the_data() {
         writeWithEtcd(volume("/etcd"), "--data-dir=/etcd/data");
 
-        assertThat(refusal(volume("/etcd") + " --user=2379")).contains("cannot look for data in [/etcd/data]");
+        assertThat(refusal(volume("/etcd") + " --user=2379")).contains("may not read [/etcd/data]");
     }
 
     @Test

@@ -218,7 +218,7 @@ class PromotionTest {
 
         fixture.disconnect();
         long lost = etcd.put("lost-key", "1");
-        assertFails(Status.Code.FAILED_PRECONDITION, "not in --standby-of", () -> forcePromotion(standby));
+        assertFails(Status.Code.FAILED_PRECONDITION, "not listed in --standby-of", () -> forcePromotion(standby));
         source.server(0).kill();
         fixture.reconnect(); // the relay now closes each connection, as a proxy without a server does
         StandbyStatus status = forcePromotion(standby);

@@ -156,7 +156,7 @@ final class UpgradeTest {
 
             server.setUpgraded(true);
             server.start();
-            server.output().await("uploaded a base of the backup", TIMEOUT);
+            server.output().await("uploaded a base backup", TIMEOUT);
             awaitBackup(server, assertWrites(server));
             List<Object> after = readState(server, lease);
             var _ = server.terminate();

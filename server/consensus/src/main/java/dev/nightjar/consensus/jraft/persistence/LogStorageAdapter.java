@@ -176,8 +176,9 @@ public final class LogStorageAdapter implements LogStorage {
         lastAppended = null;
         return tryWrite(() -> {
             if (lastIndexKept < appliedAtStart) {
-                throw new LostStateException("the leader replaces the entries after " + lastIndexKept + ", but entry "
-                        + appliedAtStart + " was applied: they have different histories");
+                throw new LostStateException("the leader wants to overwrite the entries after " + lastIndexKept
+                        + ", but this member has already applied entry " + appliedAtStart
+                        + ": they have different histories");
             }
             log.truncateSuffix(lastIndexKept);
         });

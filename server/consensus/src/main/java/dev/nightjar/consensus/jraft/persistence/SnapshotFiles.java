@@ -133,8 +133,8 @@ public final class SnapshotFiles {
     public static void check(Path directory, long firstIndex) throws IOException {
         long latestIndex = latestIndex(directory);
         if (latestIndex < firstIndex - 1) {
-            throw new LostStateException("the log begins with entry " + firstIndex + ", but " + directory
-                    + " holds no snapshot of the entries before");
+            throw new LostStateException("the Raft log begins with entry " + firstIndex + ", but " + directory
+                    + " holds no snapshot of the earlier entries");
         }
         if (latestIndex == 0) {
             return;

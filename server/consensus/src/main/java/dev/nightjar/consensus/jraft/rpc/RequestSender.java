@@ -206,8 +206,8 @@ public final class RequestSender {
         if (progress.isTransferStalled(target, transfer.call.sentNanos)) {
             transfer.response.completeExceptionally(new RemotingException("the snapshot transfer has stalled"));
         } else if (transfer.snapshotIndex < snapshotIndex.getAsLong() && usableBytes.getAsLong() < MIN_FREE_BYTES) {
-            transfer.response.completeExceptionally(
-                    new RemotingException("the disk is too full to keep an outdated snapshot"));
+            transfer.response.completeExceptionally(new RemotingException(
+                    "canceled the transfer of an outdated snapshot, because the disk is almost full"));
         }
     }
 

@@ -133,7 +133,7 @@ final class RequestSenderTest {
 
         freeBytes--;
         heartbeatAfter(Duration.ZERO);
-        assertThat(results).singleElement().asString().contains("the disk is too full");
+        assertThat(results).singleElement().asString().contains("the disk is almost full");
     }
 
     @Test

@@ -75,7 +75,7 @@ final class IndexSnapshotManager {
         try {
             return IndexSnapshotReader.open(files, path);
         } catch (CorruptStoreException e) {
-            LOG.warn("the index snapshot is unusable; replaying the whole log: {}", e.getMessage());
+            LOG.warn("the index snapshot is unusable; rebuilding the index from all segments: {}", e.getMessage());
             return null;
         }
     }
@@ -90,7 +90,7 @@ final class IndexSnapshotManager {
             return indexSnapshot;
         }
         indexSnapshot.close();
-        LOG.warn("the index snapshot belongs to another log; replaying the whole log");
+        LOG.warn("the index snapshot does not match the store's segments; rebuilding the index from all segments");
         return null;
     }
 
@@ -127,7 +127,7 @@ final class IndexSnapshotManager {
     }
 
     void onRejected(CorruptStoreException cause) {
-        LOG.warn("the index snapshot is unusable; replaying the whole log: {}", cause.getMessage());
+        LOG.warn("the index snapshot is unusable; rebuilding the index from all segments: {}", cause.getMessage());
         position = 0;
         cleanRevision = Long.MAX_VALUE;
         sizeBytes = 0;

@@ -117,7 +117,9 @@ public final class LogCheck {
         check.run(files, 0);
         // A checkpoint's segments have no preallocated space, so zeros at the end are lost frames.
         if (!check.flaws.isEmpty() || check.end != window.size()) {
-            Flaw flaw = check.flaws.isEmpty() ? new Flaw(check.end, "the end is missing") : check.flaws.getFirst();
+            Flaw flaw = check.flaws.isEmpty()
+                    ? new Flaw(check.end, "the end of the segment is missing")
+                    : check.flaws.getFirst();
             throw new CorruptStoreException(Path.of(name), flaw.offset(), flaw.description());
         }
     }
@@ -250,7 +252,7 @@ public final class LogCheck {
         private void checkContent(long storeId) throws IOException {
             SegmentHeader found = SegmentHeader.decode(window.seek(0, SegmentHeader.BYTES), path);
             if (found == null) {
-                flaws.add(new Flaw(0, "the segment header is damaged or foreign"));
+                flaws.add(new Flaw(0, "the segment header is damaged, or the file is not a segment"));
             } else if (!SegmentName.of(found).equals(name)) {
                 flaws.add(new Flaw(0, "the segment header belongs to " + SegmentName.of(found)));
             } else if (storeId != 0 && found.storeId() != storeId) {
@@ -269,7 +271,7 @@ public final class LogCheck {
                 checkFrames(origin);
             }
             if (header != null && header.isMerged() && flaws.isEmpty() && end != header.length()) {
-                flaws.add(new Flaw(end, "the end is missing"));
+                flaws.add(new Flaw(end, "the end of the segment is missing"));
             }
         }
 
@@ -297,7 +299,7 @@ public final class LogCheck {
             if (!FrameFormat.isPayloadValid(window.seek(offset, frame.totalBytes()), frame, false)) {
                 flaws.add(new Flaw(offset, "the frame does not match its checksum"));
             } else if (info.revision() < last.revision() || info.appliedIndex() < last.appliedIndex()) {
-                flaws.add(new Flaw(offset, "the frame is older than the one before"));
+                flaws.add(new Flaw(offset, "the frame is older than the preceding frame"));
             } else {
                 frames++;
                 last = info;

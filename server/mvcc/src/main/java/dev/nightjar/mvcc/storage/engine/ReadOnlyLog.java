@@ -118,7 +118,8 @@ public final class ReadOnlyLog implements AutoCloseable {
             return indexSnapshot;
         }
         indexSnapshot.close();
-        throw new CorruptStoreException(indexSnapshotPath(), 0, "the index snapshot belongs to another log");
+        throw new CorruptStoreException(
+                indexSnapshotPath(), 0, "the index snapshot does not match the store's segments");
     }
 
     /**

@@ -272,7 +272,9 @@ final class Recovery {
         if (segment.header().isMerged()
                 && (flaw != null || segment.end() != segment.header().length())) {
             throw new CorruptStoreException(
-                    scan.path(), segment.end(), flaw == null ? "the end is missing" : flaw.description());
+                    scan.path(),
+                    segment.end(),
+                    flaw == null ? "the end of the segment is missing" : flaw.description());
         }
         return flaw == null ? null : damage(segment, flaw.offset(), flaw.description());
     }

@@ -93,7 +93,7 @@ final class SegmentScanner implements AutoCloseable {
             window.open(file, path.toString());
             SegmentHeader header = SegmentHeader.decode(window.seek(0, SegmentHeader.BYTES), path);
             if (header == null) {
-                return invalidHeader(name, path, "the segment header is damaged or foreign");
+                return invalidHeader(name, path, "the segment header is damaged, or the file is not a segment");
             }
             if (!SegmentName.of(header).equals(name)) {
                 return invalidHeader(name, path, "the segment header belongs to " + SegmentName.of(header));
@@ -137,7 +137,7 @@ final class SegmentScanner implements AutoCloseable {
             }
             FrameInfo info = frame.info();
             if (info.revision() < last.revision() || info.appliedIndex() < last.appliedIndex()) {
-                throw new CorruptStoreException(segment.path(), offset, "the frame is older than the one before");
+                throw new CorruptStoreException(segment.path(), offset, "the frame is older than the preceding frame");
             }
             segment.addFrame(offset, offset + frame.totalBytes(), info.revision());
             last = info;

@@ -154,7 +154,9 @@ final class StoreDirectory implements AutoCloseable {
         try {
             files.delete(directory);
         } catch (DirectoryNotEmptyException e) {
-            LOG.atWarn().addKeyValue("path", directory).log("kept an obsolete store directory that holds other files");
+            LOG.atWarn()
+                    .addKeyValue("path", directory)
+                    .log("did not delete an obsolete store directory, because it contains unknown files");
         }
     }
 

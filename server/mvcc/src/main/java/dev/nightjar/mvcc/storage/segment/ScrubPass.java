@@ -84,7 +84,7 @@ public final class ScrubPass {
     private void verify(Segment segment, long end) throws IOException {
         if (offset == 0) {
             if (!segment.header().equals(SegmentHeader.decode(chunk, segment.path()))) {
-                throw segment.corrupt(0, "the segment header is damaged or foreign");
+                throw segment.corrupt(0, "the segment header is damaged, or the file is not a segment");
             }
             chunk.position(SegmentHeader.BYTES);
             frameEnd = SegmentHeader.BYTES;

@@ -307,7 +307,7 @@ public final class SegmentSet {
                 try {
                     files.delete(file);
                 } catch (IOException e) {
-                    LOG.warn("failed to delete an obsolete segment, which the next start will do: {}", e.toString());
+                    LOG.warn("failed to delete an obsolete segment; will retry at the next start: {}", e.toString());
                 }
             }
         }

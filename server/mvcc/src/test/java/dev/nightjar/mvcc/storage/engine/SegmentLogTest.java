@@ -261,7 +261,7 @@ class SegmentLogTest {
         foreignSegment.flip(segment, 0, 0x40);
         assertThatThrownBy(() -> SegmentLog.open(new SegmentLog.Options(foreignSegment, STORE, 2048, 7, Runnable::run)))
                 .isInstanceOf(CorruptStoreException.class)
-                .hasMessageContaining("damaged or foreign");
+                .hasMessageContaining("or the file is not a segment");
         FaultyFileSystem foreignStore = files.copy();
         foreignStore.flip(STORE.resolve("format"), 0, 0x40);
         assertThatThrownBy(() -> SegmentLog.open(new SegmentLog.Options(foreignStore, STORE, 2048, 7, Runnable::run)))

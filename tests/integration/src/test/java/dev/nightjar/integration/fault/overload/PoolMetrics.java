@@ -11,7 +11,8 @@ import java.util.stream.Stream;
 /** Reads the metrics of a server's resource pool. */
 record PoolMetrics(String endpoint) {
     static final String REJECTION_MESSAGE = "resource limit reached; rejecting new work";
-    static final String EVICTION_MESSAGE = "resource limit reached; evicting who stalls or hogs";
+    static final String EVICTION_MESSAGE =
+            "resource limit reached; evicting a client that is stalled or uses too much of the resource";
 
     PoolMetrics(ServerUnderTest server) {
         this(server.endpoint());

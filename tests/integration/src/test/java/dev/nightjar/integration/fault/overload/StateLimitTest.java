@@ -111,7 +111,7 @@ class StateLimitTest {
 
         ManyKeys.writeUntilOutOfMemory(api, KEY_BYTES / 2, lease);
 
-        assertThat(errors(api)).singleElement().asString().contains("remove some or add memory");
+        assertThat(errors(api)).singleElement().asString().contains("delete some of them or add memory");
     }
 
     private static List<String> errors(ApiClient api) {

@@ -55,7 +55,7 @@ class DivergentReplicaTest {
                 // The check may stop the replica before or after it is ready.
                 Throwable failure = catchThrowable(replica::start);
                 if (failure != null) {
-                    assertThat(failure).hasMessageContaining("differs from the voters'");
+                    assertThat(failure).hasMessageContaining("differs from that of the voters");
                 }
                 Await.until("the replica stops", TIMEOUT, () -> !replica.isRunning());
 
