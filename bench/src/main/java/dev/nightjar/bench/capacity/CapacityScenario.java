@@ -23,12 +23,17 @@ public final class CapacityScenario implements Scenario {
     /** Leaves room for other files below a limit of 20,000 descriptors. */
     private static final int MAX_CONNECTIONS = 16_000;
 
-    /** Enough for 512 MiB only. Filling more memory with revisions would take hours. */
+    /**
+     * This many revisions fill only the memory limit of 512 MiB. Filling more memory with revisions would take hours.
+     */
     private static final int MAX_REVISIONS = 60_000_000;
 
     private static final ClusterSpec ONE = ClusterSpec.of(1);
 
-    /** Lifts the quota, and keeps etcd's in-memory Raft log of large transactions from counting against it. */
+    /**
+     * Raises the quota, and shortens etcd's in-memory Raft log so that its large transactions do not use up the memory
+     * limit.
+     */
     private static final String[] HISTORY_FLAGS = {
         "--quota-backend-bytes=" + (64L << 30), "--snapshot-catchup-entries=500"
     };

@@ -143,7 +143,7 @@ abstract class Dimension {
             });
         }
 
-        /** A majority would hide the loss of a member. */
+        /** Reads from every member, because the cluster keeps serving after it has lost one. */
         @Override
         void check() throws InterruptedException {
             super.check();

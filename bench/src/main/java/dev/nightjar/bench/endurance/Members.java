@@ -20,7 +20,10 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Three members, of which the first leads and is never restarted. The others go down in turn. Not thread-safe. */
+/**
+ * A cluster of three members. The first member is the leader and is never restarted. The others go down in turn. Not
+ * thread-safe.
+ */
 final class Members {
     private static final int MEMORY_MIB = 512;
 
@@ -35,10 +38,10 @@ final class Members {
     private int follower = 1;
 
     Members(Trial trial) throws IOException, InterruptedException {
-        // The default, or less in a short run. It limits what the stalled watcher retains, and the run must pass that
-        // limit.
+        // The quota is the default, or less in a short run. It limits the history that is retained for the stalled
+        // watcher, and the run must exceed that limit.
         long quotaBytes = trial.scale().pick(8L << 20, 2L << 30);
-        // etcd refuses to replace a member within five seconds of another's restart.
+        // etcd refuses to replace a member within five seconds of the restart of another member.
         cluster = trial.open(ClusterSpec.of(3)
                 .withMutualTls(true)
                 .withMemoryLimit(MEMORY_MIB)

@@ -126,7 +126,7 @@ final class Traffic {
         return writer.compact(revision(), true);
     }
 
-    /** Checks a watcher that starts in the past, as after the outage of its member. */
+    /** Checks a watcher that starts at a past revision, as a client's watcher does after an outage of its member. */
     void checkHistory(int member, long startRevision) throws InterruptedException {
         try (Client client = cluster.connect(member)) {
             model.checkWatcher(
@@ -152,7 +152,7 @@ final class Traffic {
                 Set.copyOf(hashes).size() == 1, "the hashes at revision " + revision() + " must be equal: " + hashes);
     }
 
-    /** Checks that the abandoned leases expire, and what the stalled watcher receives. */
+    /** Checks that the abandoned leases expire, and that the stalled watcher receives the correct events. */
     void finish() throws InterruptedException {
         long deadline = System.nanoTime() + Client.TIMEOUT.toNanos();
         while (model.hasLeasedKeys()) {

@@ -124,7 +124,7 @@ public final class EverydayScenario implements Scenario {
                 .figure(usage.generatorCpu().toNanos() * percentPerNano, "% of a core"));
     }
 
-    /** Returns the mean of the members. */
+    /** Returns the mean CPU usage of the members, in percent. */
     static double cpuPercent(Measurement usage) {
         return 100.0
                 * Objects.requireNonNull(usage.serverCpu()).toNanos()

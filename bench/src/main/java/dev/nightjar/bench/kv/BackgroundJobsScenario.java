@@ -26,7 +26,10 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.HdrHistogram.Histogram;
 
-/** Measures a steady writer beside each background job of one member. A job that did not run fails the scenario. */
+/**
+ * Measures the latency of a steady writer during each background job of one member. A job that did not run fails the
+ * scenario.
+ */
 public final class BackgroundJobsScenario implements Scenario {
     private static final int PUTS_PER_SECOND = 500;
     private static final int WRITERS = 500;
@@ -92,7 +95,8 @@ public final class BackgroundJobsScenario implements Scenario {
             int keys = scale.pick(1000, 200_000);
             try (Client client = cluster.connect(0)) {
                 live.fill(client, 0, keys);
-                // Every file keeps half of its records, so that reclaiming the rest means copying them.
+                // Half of the records in every file stay live, so the server has to copy them to reclaim the space of
+                // the others.
                 var _ = Load.closedLoop(100, (_, i) -> client.put(live.key(2 * i), live.value(2 * i)))
                         .run(keys / 2);
                 measure("Compaction and merges of 300 MB", this::compact);
@@ -108,7 +112,7 @@ public final class BackgroundJobsScenario implements Scenario {
         }
 
         private void measureOwnJobs() throws IOException, InterruptedException {
-            // These are due after a number of bytes, so another client writes 10 MB a second.
+            // Snapshots are triggered by the number of bytes written, so another client writes 10 MB a second.
             Dataset large = new Dataset(cluster.key("large/"), 50_000);
             try (Client client = cluster.connect(0)) {
                 Load writes = Load.paced(200, (_, i) -> client.put(large.key(i % 100), large.value(0)));

@@ -29,7 +29,7 @@ final class RenewalScenario implements Scenario {
     /** As etcd's Go client does. */
     private static final double RENEWALS_PER_TTL = 3;
 
-    /** Lets the background sync of the grants pass. */
+    /** How long to wait before measuring, so that the background fsync of the lease grants is not counted. */
     private static final Duration SETTLING_TIME = Duration.ofSeconds(6);
 
     private static final Duration IDLE_WINDOW = Duration.ofSeconds(20);

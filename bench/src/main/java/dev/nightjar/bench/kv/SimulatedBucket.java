@@ -27,8 +27,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * An S3 bucket in memory that delays each response. It has only what a backup needs, so that it leaves the CPUs to the
- * measured process, which a real S3 server does not. Thread-safe.
+ * An S3 bucket in memory that delays each response. It implements only what a backup needs, so unlike a real S3 server
+ * it does not compete with the measured process for CPU time. Thread-safe.
  */
 final class SimulatedBucket implements AutoCloseable {
     private static final String PATH = "/bucket";
@@ -58,7 +58,7 @@ final class SimulatedBucket implements AutoCloseable {
         files.put(name, content);
     }
 
-    /** Returns the number of client ports so far. */
+    /** Returns the number of connections so far, counted by their client ports. */
     int connections() {
         return clients.size();
     }

@@ -48,7 +48,10 @@ import java.util.stream.LongStream;
 final class LargeStore {
     private static final int MEMORY_MIB = 2048;
 
-    /** Two values fit into one of etcd's pages. With 2,000 bytes, its file would be twice as large. */
+    /**
+     * Two values fit into one of etcd's pages. With values of 2,000 bytes, etcd's database file would be twice as
+     * large.
+     */
     private static final int VALUE_BYTES = 1900;
 
     private static final int REVISIONS_PER_KEY = 60;
@@ -165,7 +168,7 @@ final class LargeStore {
         write(keys, key -> key);
     }
 
-    /** Writes all keys in rounds, and in an order that is not that of the keys. */
+    /** Writes all keys in rounds, and in an order other than key order. */
     private void write(long count, LongUnaryOperator valueOf) throws InterruptedException {
         Client client = cluster.connect(0);
         Load.closedLoop(WRITERS, (_, txn) -> {
@@ -339,7 +342,10 @@ final class LargeStore {
         trial.report(row(name + ", written").figure((double) io.writtenBytes() / bytes, "× the store"));
     }
 
-    /** Returns the I/O of all processes of the run. Those that have exited are counted as part of this one. */
+    /**
+     * Returns the I/O of all processes of the run. The I/O of child processes that have exited is included in the
+     * counters of this process.
+     */
     private DiskIo diskIo() throws IOException {
         DiskIo total = DiskIo.of(ProcessHandle.current().pid());
         for (Member each : cluster.members()) {

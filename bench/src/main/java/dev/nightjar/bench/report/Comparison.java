@@ -22,7 +22,10 @@ import java.util.stream.Stream;
  * @param targets the labels of all targets of the run, some of which may have no row
  */
 record Comparison(List<String> targets, List<Row> rows) {
-    /** Groups rows other than samples by title. The rows of one name are adjacent, and otherwise keep their order. */
+    /**
+     * Groups the rows by title, except for samples. Rows with the same name become adjacent; otherwise, the order is
+     * preserved.
+     */
     static List<Comparison> of(Results results) {
         List<String> targets = List.copyOf(results.targets().keySet());
         List<String> names = results.rows().stream().map(Row::name).distinct().toList();

@@ -62,7 +62,7 @@ record TimeSeries(String name, List<String> targets, List<Row> rows) {
             }
         }
         int height = 120 + 180 * Math.ceilDiv(seriesNames().size(), COLUMNS);
-        // The first latencies of a JVM would flatten all later ones on a linear scale.
+        // On a linear scale, the high latencies of a JVM that is warming up would make all later latencies look flat.
         String spec = overTime
                 ? Plot.format(SPEC, COLUMNS, "Minutes", "log10", JsonNull.INSTANCE, targets, Charts.COLORS)
                 : Plot.format(SPEC, COLUMNS, "Million " + unit(), "identity", 0, targets, Charts.COLORS);

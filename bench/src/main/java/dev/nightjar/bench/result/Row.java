@@ -22,7 +22,8 @@ import org.jspecify.annotations.Nullable;
  * One measurement of one target. Reports compare the rows of different targets that have the same {@link #title}.
  * Rows with the same title and target are rounds of one measurement.
  *
- * @param section the heading of a table at the start of the report that has the row instead of the common tables
+ * @param section the heading of a separate table at the start of the report; the row is shown there instead of in the
+ *     common tables
  * @param size the position on a scaling curve, which consists of the rows with the same name
  * @param unit what an operation is, in the plural
  * @param headline the metrics that the summary chart shows

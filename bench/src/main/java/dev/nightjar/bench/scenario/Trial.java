@@ -69,7 +69,7 @@ public final class Trial implements AutoCloseable {
         return cluster;
     }
 
-    /** Starts one member for a standby to follow: of etcd, or of Nightjar in a run without etcd. */
+    /** Starts one member for a standby to follow. It is an etcd member, or a Nightjar member in a run without etcd. */
     public synchronized Cluster openSource() throws IOException, InterruptedException {
         Cluster cluster = source.open(ClusterSpec.of(1));
         clusters.add(cluster);

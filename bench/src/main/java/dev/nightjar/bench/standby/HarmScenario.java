@@ -38,7 +38,10 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** Measures what a client of the source notices in each state of a standby, beside no standby and beside a snapshot. */
+/**
+ * Measures the latency that a client of the source sees in each state of a standby. The baselines are the source
+ * without a standby, and the source while it sends a snapshot.
+ */
 public final class HarmScenario implements Scenario {
     private static final int VALUE_BYTES = 1000;
     private static final int BYSTANDER_PUTS_PER_SECOND = 100;
@@ -160,7 +163,7 @@ public final class HarmScenario implements Scenario {
                 }
             });
 
-            // An operator asks for these pauses, so they have no limit.
+            // An operator asks for these pauses, so their latency is not compared with the latency during a snapshot.
             var _ = measure("Hash on request", standby::verify);
             var _ = measure("Promotion", this::promote);
         }
@@ -187,7 +190,7 @@ public final class HarmScenario implements Scenario {
             return result.latency().getValueAtPercentile(50);
         }
 
-        /** The fence of a promotion is meant to reject puts. */
+        /** A promotion fences the source on purpose, so puts that the fence rejects do not count as failures. */
         private boolean count(@Nullable Throwable failure) {
             boolean failed = failure != null && Status.fromThrowable(failure).getCode() != Status.Code.DATA_LOSS;
             failedPuts.addAndGet(failed ? 1 : 0);
@@ -234,7 +237,10 @@ public final class HarmScenario implements Scenario {
             awaitCopy();
         }
 
-        /** A source that is small or not etcd needs no snapshot, and the standby is then suspended while it follows. */
+        /**
+         * If the source is small or is not etcd, the standby downloads no snapshot, and is suspended while it follows
+         * the source instead.
+         */
         private void suspendInDownload(Duration time) throws IOException, InterruptedException {
             long revision = client.revision(data.prefix());
             standby.launch();

@@ -17,7 +17,7 @@ import org.HdrHistogram.Recorder;
 final class Lag {
     private final Recorder nanos = new Recorder(3);
 
-    /** When the first of acknowledgement and event arrived, for the revisions that still lack the other. */
+    /** For each revision of which only the acknowledgement or only the event has arrived, the time of that arrival. */
     private final Map<Long, Long> unmatched = new HashMap<>();
 
     synchronized void acknowledged(long revision, long nowNanos) {

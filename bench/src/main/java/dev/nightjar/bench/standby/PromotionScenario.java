@@ -100,7 +100,7 @@ public final class PromotionScenario implements Scenario {
     }
 
     /**
-     * Puts new keys to the source until it rejects one, and then puts that one to the standby.
+     * Puts new keys to the source until it rejects one, and then sends the rejected put to the standby.
      *
      * @param latency receives the latencies of the puts that the source acknowledged
      * @return the time from the source's last acknowledgement until the standby's

@@ -22,7 +22,8 @@ import java.util.Locale;
 
 /**
  * The latency of paced puts: alone, beside a watcher that catches up, beside watchers that do not read, and beside the
- * fan-out of a large revision. Also that of their events on a connection that large reads saturate.
+ * fan-out of a large revision. Also measures the latency of their watch events on a connection that is saturated by
+ * large reads.
  */
 public final class SlowWatcherScenario implements Scenario {
     private static final int KEYS = 100;

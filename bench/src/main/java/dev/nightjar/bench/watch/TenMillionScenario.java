@@ -112,7 +112,7 @@ public final class TenMillionScenario implements Scenario {
         }
     }
 
-    /** Each limit that is too small is scaled by the share of the watchers that it has held. */
+    /** If a limit is too small, the next limit is extrapolated from the fraction of the watchers that fitted. */
     private static void findMemoryLimit(Trial trial, int count) throws IOException, InterruptedException {
         for (int mib = FIRST_LIMIT_MIB; ; ) {
             try (Cluster cluster = trial.open(ClusterSpec.of(1).withMemoryLimit(mib))) {

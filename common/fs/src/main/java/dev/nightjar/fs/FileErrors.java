@@ -41,7 +41,10 @@ public final class FileErrors {
         };
     }
 
-    /** Adds the cure to a message about a read-only file system, which a service's sandbox causes on a writable disk. */
+    /**
+     * Appends advice to a message about a read-only file system. A service's sandbox can cause this error even on a
+     * writable disk.
+     */
     public static String withAdvice(String message) {
         return message.contains("Read-only file system") && !message.contains(READ_ONLY_ADVICE)
                 ? message + READ_ONLY_ADVICE

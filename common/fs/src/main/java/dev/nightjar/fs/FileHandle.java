@@ -56,8 +56,8 @@ public interface FileHandle extends Closeable {
     void setSize(long bytes) throws IOException;
 
     /**
-     * Truncates the file in synced steps, until less than two steps are left. Freeing a large file at once can stall every
-     * fsync on its disk for 100 ms, above all if the file system discards the blocks.
+     * Truncates the file in synced steps, until less than two steps are left. Freeing a large file at once can stall
+     * every fsync on its disk for 100 ms, especially if the file system discards the blocks.
      */
     default void shrinkGradually(long stepBytes) throws IOException {
         for (long size = size() - stepBytes; size >= stepBytes; size -= stepBytes) {

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Appends to the file that a path names at the time of each write. Not thread-safe. */
 final class LogFile extends OutputStream {
-    /** logrotate creates the new file as root, and only then gives it to its owner. */
+    /** logrotate creates the new file as root, and only then changes its owner. */
     static final long REOPEN_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private final Path path;
@@ -31,13 +31,16 @@ final class LogFile extends OutputStream {
     /** Null on Windows, where the open file cannot be renamed or deleted. */
     private @Nullable Object fileKey;
 
-    /** Since when the new file cannot be opened, so that lines still go to the rotated one. */
+    /**
+     * The time of the first failed attempt to open the new file. Until an attempt succeeds, lines still go to the
+     * rotated file.
+     */
     private @Nullable Long failingSinceNanos;
 
     LogFile(Path path, LongSupplier nanoClock) throws IOException {
         this.path = path;
         this.nanoClock = nanoClock;
-        // In this order, a rotation in between is noticed by the next write.
+        // The file is identified before it is opened, so that the next write notices a rotation between the two steps.
         fileKey = createAndIdentify(path);
         out = open(path);
     }

@@ -54,7 +54,7 @@ final class RealFileSystem implements FileSystem {
 
     private static final long SHARING_RETRY_NANOS = 10_000_000;
 
-    /** Stalls other fsyncs for about a millisecond. */
+    /** Freeing this many bytes stalls other fsyncs for about a millisecond. */
     static final int DELETE_STEP_BYTES = 4 << 20;
 
     /**
@@ -64,7 +64,7 @@ final class RealFileSystem implements FileSystem {
      */
     private record Use(@Nullable Object fileKey, BooleanSupplier isActive) {}
 
-    /** Static, because a store and its snapshots share files but not their instance. */
+    /** Static, because a store and its snapshots share files but use different instances of this class. */
     private static final Set<Use> USES = ConcurrentHashMap.newKeySet();
 
     private final Predicate<IOException> spaceReclaimer;

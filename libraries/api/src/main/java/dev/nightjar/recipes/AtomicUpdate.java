@@ -40,8 +40,8 @@ public final class AtomicUpdate {
      *     in the meantime, so it should have no side effects. If it throws, nothing is written
      * @return the entry that was written
      * @throws OutcomeUnknownException if a response was lost, and the key does not show whether the update was applied
-     * @throws UnavailableException otherwise, if the connection is suspended for the request timeout or the thread is
-     *     interrupted; nothing was written
+     * @throws UnavailableException if the connection is suspended for the request timeout or the thread is interrupted,
+     *     and it is certain that nothing was written
      * @throws dev.nightjar.NoSpaceException if the store is full; etcd may have applied the update nevertheless
      */
     public static KeyValue update(Store store, Bytes key, Function<Optional<Bytes>, Bytes> change) {

@@ -17,7 +17,7 @@ import java.util.regex.Pattern;
  * of every application. Malformed text causes an {@link IllegalArgumentException}.
  */
 final class Json {
-    /** Far more than any metadata has, and too few to overflow the stack. */
+    /** Far deeper than the nesting of any real metadata, but not deep enough to overflow the stack. */
     static final int MAX_DEPTH = 100;
 
     private static final Pattern LITERAL =

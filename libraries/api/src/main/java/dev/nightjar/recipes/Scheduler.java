@@ -6,12 +6,15 @@ package dev.nightjar.recipes;
 
 import java.util.concurrent.CountDownLatch;
 
-/** The clock and timer of a session. Tests simulate them, so timed waits go through it too. Thread-safe. */
+/**
+ * The clock and timer of a session. Tests simulate the clock and the timer, so timed waits must also go through this
+ * interface. Thread-safe.
+ */
 interface Scheduler {
     /** Reads the monotonic clock. */
     long nanoTime();
 
-    /** Runs a task that does not block after a delay. */
+    /** Runs a non-blocking task after a delay. */
     void schedule(Runnable task, long delayNanos);
 
     /** Like {@link CountDownLatch#await(long, TimeUnit)}. */

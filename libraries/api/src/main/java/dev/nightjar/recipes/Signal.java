@@ -27,7 +27,10 @@ final class Signal {
         return fired.getCount() == 0;
     }
 
-    /** Adds a listener that must not block, and is repeated if the heap is full. It runs at once if the signal has fired. */
+    /**
+     * Adds a listener, which must not block. The listener is called again if it fails because the heap is full. It runs
+     * at once if the signal has fired.
+     */
     WatchListener.Registration onFire(Runnable listener) {
         Object id = new Object();
         listeners.put(id, listener);

@@ -10,12 +10,15 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** A part of a task that holds a thread while it acts, and none while it waits. Acts at most once. */
+/**
+ * One step of a task. It occupies a thread while its action runs, but not while it waits for its start signal. The
+ * action runs at most once.
+ */
 final class Step {
     private final Signal start;
     private final Callable<@Nullable Step> action;
 
-    /** An executor may have queued a task even though it has thrown. */
+    /** Prevents a second run, because an executor may have queued a task even though {@code execute} has thrown. */
     private final AtomicInteger attempts = new AtomicInteger();
 
     /** @param action runs once {@code start} has fired, and returns the next step, or null if it is the last */

@@ -27,7 +27,10 @@ final class Threads {
     /** Bounded, because the waiting thread may itself be what holds the memory. */
     private static final long MAX_HEAP_WAIT_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-    /** Only the message distinguishes the heap from native threads. Created now, because that allocates. */
+    /**
+     * Only the message of an {@link OutOfMemoryError} distinguishes a full heap from a lack of native threads. The
+     * strings are created in advance, because that is not possible once the heap is full.
+     */
     private static final String[] HEAP_MESSAGES = {"Java heap space", "GC overhead"};
 
     private static final ScheduledThreadPoolExecutor TIMER =

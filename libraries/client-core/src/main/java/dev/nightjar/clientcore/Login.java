@@ -17,7 +17,10 @@ import org.jspecify.annotations.Nullable;
 
 /** The auth token for one member. Concurrent requests share one call of Authenticate. Thread-safe. */
 public final class Login {
-    /** The server hashes a wrong password too, so after these attempts it is asked only once in each interval. */
+    /**
+     * The server has to hash even a wrong password, so after this many refusals the client tries only once per
+     * interval.
+     */
     private static final int MAX_IMMEDIATE_REFUSALS = 3;
 
     private static final long REFUSAL_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -50,7 +53,10 @@ public final class Login {
         return refusals.get() > 0;
     }
 
-    /** Returns the token, and logs in if there is none. A repeated refusal may be the result of a recent attempt. */
+    /**
+     * Returns the token, and logs in if there is none. After repeated refusals of the password, this may return the
+     * failure of a recent attempt instead of trying again.
+     */
     public synchronized CompletableFuture<String> token(
             long nowNanos, Function<AuthenticateRequest, CompletableFuture<Rpc.Response>> authenticate) {
         boolean mayRetry = refusals.get() < MAX_IMMEDIATE_REFUSALS || nowNanos - attemptNanos >= REFUSAL_INTERVAL_NANOS;

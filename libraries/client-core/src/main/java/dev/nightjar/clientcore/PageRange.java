@@ -12,9 +12,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * The keys to request for the next page of a range. Immutable.
  *
- * <p>Whatever its limit, etcd counts all keys of a request, and writes wait meanwhile. Asking for the whole rest each time
- * would therefore be quadratic. While many keys remain, a request covers only the prefix that the keys of the previous page
- * have shared, and that prefix is shortened when it has no more keys.
+ * <p>etcd counts all keys in the requested range regardless of the limit, and blocks writes while it counts. Requesting
+ * the whole remaining range for each page would therefore take quadratic time. While many keys remain, a request covers
+ * only the prefix that the keys of the previous page have shared, and that prefix is shortened when it has no more
+ * keys.
  */
 public final class PageRange {
     /** etcd counts this many keys in a few milliseconds. */
@@ -25,7 +26,7 @@ public final class PageRange {
     private final ByteString key;
     private final ByteString rangeEnd;
 
-    /** The length of the prefix of {@link #key} that is requested; 0 for the whole rest. */
+    /** The length of the prefix of {@link #key} that is requested; 0 for the whole remaining range. */
     private final int prefixLength;
 
     /** By how many bytes the prefix is shortened next. It doubles while pages are empty. */
@@ -68,7 +69,8 @@ public final class PageRange {
     /**
      * Returns the page after this one, or null at the end of the range. That page may turn out to be empty.
      *
-     * @param skippedBytes the length of a namespace that the response's keys have, and this range does not
+     * @param skippedBytes the length of the namespace prefix, which the keys of the response include but the bounds of
+     *     this range do not
      */
     public @Nullable PageRange next(RangeResponse response, int skippedBytes) {
         if (!response.getMore()) {

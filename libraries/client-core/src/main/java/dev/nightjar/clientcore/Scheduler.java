@@ -14,7 +14,10 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
-/** The clock, timers, threads and jitter of a store. Tests simulate them, so timed waits go through it too. Thread-safe. */
+/**
+ * The clock, timers, threads and jitter of a store. Tests simulate all of these, so timed waits must also go through
+ * this interface. Thread-safe.
+ */
 public interface Scheduler extends Executor {
     /** Reads the monotonic clock. */
     long nanoTime();
@@ -22,14 +25,14 @@ public interface Scheduler extends Executor {
     /** Returns a generator for the calling thread. */
     Random random();
 
-    /** Runs a task that may block, also after {@link #close}. */
+    /** Runs a task that may block. Works even after {@link #close}. */
     @Override
     void execute(Runnable task);
 
-    /** Runs a short task that does not block after a delay. */
+    /** Runs a short, non-blocking task after a delay. */
     Future<?> schedule(Runnable task, long delayNanos);
 
-    /** Runs a short task that does not block periodically. */
+    /** Runs a short, non-blocking task periodically. */
     Future<?> repeat(Runnable task, long periodNanos);
 
     /** Like {@link CountDownLatch#await(long, TimeUnit)}. */

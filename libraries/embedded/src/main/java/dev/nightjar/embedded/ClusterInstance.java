@@ -29,7 +29,7 @@ import java.util.concurrent.CompletionStage;
 
 /**
  * Implements {@link Nightjar.Builder#members}. Its store outlives the servers that the {@link MemberRunner} starts, and
- * behaves like that of a client: requests are retried until their timeout, and streams resume. Thread-safe.
+ * behaves like the store of a remote client: requests are retried until their timeout, and streams resume. Thread-safe.
  */
 final class ClusterInstance implements Nightjar {
     private final Path directory;

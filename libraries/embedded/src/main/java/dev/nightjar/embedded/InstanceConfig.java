@@ -38,11 +38,11 @@ import org.jspecify.annotations.Nullable;
 /**
  * Derives the flags of a member, or the options of a client, from the settings of a {@link ClusterInstance}. Immutable.
  *
- * <p>A member with data ignores {@code --initial-cluster}. A single member's directory that is given a list of members
- * would thus remain a cluster of its own, beside that of the others. So the directory records the peer URL that it is
- * used with, and any other is refused.
+ * <p>A member with data ignores {@code --initial-cluster}. If the directory of a single member were started with a list
+ * of members, that member would thus remain a separate cluster. To prevent this, the directory records its peer URL,
+ * and a start with any other URL is refused.
  *
- * @param self the address of this instance, or an empty text to detect it
+ * @param self the address of this instance, or an empty string to detect it
  * @param flags the user's flags, which override the defaults
  * @param isLocal whether a name or address resolves to this host
  */
@@ -122,7 +122,8 @@ record InstanceConfig(
     /**
      * Returns the entry of this instance, or null if it is not listed. May block on DNS.
      *
-     * @throws StartException if that is ambiguous, or the directory has the data of a member that is not listed
+     * @throws StartException if several entries match this instance, or the directory has the data of a member that is
+     *     not listed
      */
     @Nullable
     Entry findOwnEntry() throws IOException {

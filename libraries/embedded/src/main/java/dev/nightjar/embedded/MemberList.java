@@ -50,7 +50,7 @@ record MemberList(List<Entry> entries) {
             return MemberList.isLoopback(host);
         }
 
-        /** A pod's host name is the first label of its name in DNS, and a server's may be fully qualified. */
+        /** A pod's host name is the first label of its name in DNS, and a server's host name may be fully qualified. */
         boolean isNamed(String hostName) {
             String name = hostName.toLowerCase(Locale.ROOT);
             return !isLoopback() && ((host + ".").startsWith(name + ".") || name.startsWith(host + "."));
@@ -85,7 +85,8 @@ record MemberList(List<Entry> entries) {
     }
 
     /**
-     * Returns the entry of a host. Its name decides first, because DNS may have no record of a new pod yet.
+     * Returns the entry of a host. The host name is matched before the addresses, because DNS may have no record of a
+     * new pod yet.
      *
      * @param isLocal whether a name or address resolves to this host
      * @throws StartException if several entries are on this host

@@ -30,8 +30,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps the member of a {@link ClusterInstance} running, or connects to the other members if the instance has none. One
- * thread does that and carries out the {@link RestartPolicy}; any thread may read the state.
+ * Keeps the member of a {@link ClusterInstance} running, or connects to the other members if the instance has none. A
+ * single thread does this work and applies the {@link RestartPolicy}; any thread may read the state.
  */
 final class MemberRunner {
     private static final Logger LOG = LoggerFactory.getLogger(MemberRunner.class);
@@ -39,7 +39,7 @@ final class MemberRunner {
     /** A client looks for its entry again this often, because DNS may have been out of date. */
     private static final long LOOKUP_INTERVAL_MILLIS = 5000;
 
-    /** Completes the server's advice, which names only the command-line flag. */
+    /** Appended to the server's advice, which names only the command-line flag. */
     private static final String FORCE_HINT = "In an application, the flag --force-new-cluster is the property"
             + " nightjar.embedded.flags.force-new-cluster=true, or Builder.flag(\"force-new-cluster\", \"true\")";
 
@@ -59,7 +59,7 @@ final class MemberRunner {
     private volatile @Nullable EmbeddedServer member;
     private volatile @Nullable FailoverRouter client;
 
-    /** Not those of the store, because closing the client closes its threads. */
+    /** Separate from the store's callback threads, because closing the client also closes the client's threads. */
     private volatile CallbackThreads clientThreads = new CallbackThreads(Errors.CLIENT_CLOSED);
 
     /** Why there is neither a member nor a client. */
@@ -69,7 +69,7 @@ final class MemberRunner {
     private RestartPolicy policy;
     private long servedNanos;
 
-    /** @param threads those of the store; the instance is closing once they are marked as closed */
+    /** @param threads the callback threads of the store; the instance is closing once they are marked as closed */
     MemberRunner(InstanceConfig config, CallbackThreads threads, Duration requestTimeout) {
         this.config = config;
         this.threads = threads;
@@ -134,7 +134,7 @@ final class MemberRunner {
         }
     }
 
-    /** Is a client until this instance is found in the list. */
+    /** Runs this instance as a client of the members until its own entry is found in the list. */
     private Entry awaitOwnEntry() throws IOException, InterruptedException {
         while (true) {
             try {
@@ -206,7 +206,10 @@ final class MemberRunner {
         }
     }
 
-    /** An outdated DNS record can give this host the entry of another, whose member then keeps this one waiting. */
+    /**
+     * An outdated DNS record can make this instance select the entry of another host. This member then keeps waiting
+     * for the others, so the entry is looked up again.
+     */
     private void onWait(@Nullable Entry own, String why) {
         if (own != null) {
             String hint = why.contains("--force-new-cluster") ? ". " + FORCE_HINT : "";

@@ -27,7 +27,7 @@ record RestartPolicy(boolean hasPeers, int failures) {
 
     record Restart(Duration delay, RestartPolicy next) implements Decision {}
 
-    /** A restart would join the cluster again, against the will of its operator. */
+    /** The member was removed. A restart would rejoin the cluster and undo the operator's decision. */
     record BecomeClient() implements Decision {}
 
     /** Only a new process can help. */

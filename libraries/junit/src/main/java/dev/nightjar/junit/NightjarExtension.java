@@ -165,7 +165,8 @@ public final class NightjarExtension
             beforeClose.clear();
         }
         try {
-            // Without the lock, because a Spring context waits for threads that may ask for the endpoints.
+            // The actions run without the lock, because closing a Spring context waits for threads that may ask for the
+            // endpoints.
             actions.forEach(Runnable::run);
         } finally {
             closeIfUnused();

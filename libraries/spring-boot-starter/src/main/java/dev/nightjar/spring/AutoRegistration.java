@@ -25,9 +25,9 @@ import org.springframework.context.event.ContextClosedEvent;
 import org.springframework.context.event.EventListener;
 
 /**
- * Spring Cloud's registry. It registers the application once that is ready, and deregisters all instances before the web
- * server shuts down. Only an instance with the status {@code UP} has a key, and the application only while it accepts
- * traffic. Thread-safe.
+ * Spring Cloud's registry. It registers the application once the application is ready, and deregisters all instances
+ * before the web server shuts down. An instance has a key only while its status is {@code UP}. The application's own
+ * instance must also be accepting traffic. Thread-safe.
  */
 final class AutoRegistration implements ServiceRegistry<Registration>, AutoServiceRegistration {
     private static final String UP = "UP";
@@ -78,7 +78,7 @@ final class AutoRegistration implements ServiceRegistry<Registration>, AutoServi
         }
     }
 
-    /** A status that an operator has set stays, also if that was while the store was away. */
+    /** Preserves a status that an operator has set, even if it was set while the store was unreachable. */
     private synchronized void updateLocal() {
         Entry entry = entries.get(key(local));
         if (entry == null || (entry.status().equals(UP) && refusingTraffic == (entry.handle() != null))) {

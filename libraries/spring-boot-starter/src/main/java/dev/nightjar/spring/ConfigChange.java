@@ -26,8 +26,8 @@ import org.springframework.core.env.PropertySources;
  * What a change of the imported sources means for the application.
  *
  * @param effective the properties that Spring now binds to another value
- * @param stale these, and the properties that differ only if they are looked up by their exact name, as by {@code
- *     ${hosts[1]}} when a shorter list overrides {@code hosts}
+ * @param stale the effective properties, and the properties that differ only if they are looked up by their exact name,
+ *     as by {@code ${hosts[1]}} when a shorter list overrides {@code hosts}
  * @param overridden the changed properties that have kept their value, by the name of the source that overrides them
  */
 record ConfigChange(Set<String> effective, Set<String> stale, Map<String, Set<String>> overridden) {
@@ -58,7 +58,10 @@ record ConfigChange(Set<String> effective, Set<String> stale, Map<String, Set<St
         return change;
     }
 
-    /** Adds the imported properties for which the source of the same name on the other side has another value or none. */
+    /**
+     * Adds each imported property of {@code side} whose value is different or missing in the source of the same name in
+     * {@code other}.
+     */
     private static void addDifferences(PropertySources side, PropertySources other, Map<String, Set<String>> changed) {
         for (PropertySource<?> source : side) {
             if (ImportedConfig.isManaged(source) && source instanceof EnumerablePropertySource<?> properties) {
@@ -88,7 +91,10 @@ record ConfigChange(Set<String> effective, Set<String> stale, Map<String, Set<St
                 .map(Object::toString);
     }
 
-    /** Returns the name of the source that decides a property; for a decrypted value, that of its cipher text. */
+    /**
+     * Returns the name of the source that supplies the value of a property. For a decrypted value, returns the source
+     * of its ciphertext.
+     */
     private static Optional<String> origin(List<Source> sources, String name) {
         return sources.stream()
                 .filter(source -> source.decides(name))

@@ -35,7 +35,7 @@ import org.springframework.util.StringUtils;
  * @param dataFormat the extension that the key {@code data} stands for; empty for none
  */
 record ConfigFormat(String dataFormat) {
-    /** By rising precedence, as between files of one name. */
+    /** In ascending order of precedence, as Spring orders files that differ only in their extension. */
     private static final List<String> EXTENSIONS = List.of("yaml", "yml", "properties");
 
     private static final Pattern PROFILE_DOCUMENT = Pattern.compile("application-([^/]+)\\.\\w+");
@@ -57,9 +57,9 @@ record ConfigFormat(String dataFormat) {
     }
 
     /**
-     * Returns the sources of a location by rising precedence, whether they are active or not.
+     * Returns the sources of a location in ascending order of precedence, whether they are active or not.
      *
-     * @param entries those of all locations
+     * @param entries the entries of all locations
      * @throws IllegalArgumentException with the key of a malformed document
      */
     List<MapPropertySource> parse(ConfigLocation location, Collection<KeyValue> entries) {
@@ -101,7 +101,10 @@ record ConfigFormat(String dataFormat) {
         return entry.key().toString();
     }
 
-    /** Further down, {@code data} is the last part of a property's name. */
+    /**
+     * A key named {@code data} is a document only directly under the prefix. At a deeper level, {@code data} is the
+     * last part of a property name.
+     */
     private boolean isDocumentIn(String prefix, String key) {
         return isDocument(key) && !key.substring(prefix.length()).endsWith("/data");
     }
@@ -124,7 +127,7 @@ record ConfigFormat(String dataFormat) {
             List<MapPropertySource> sources = new ArrayList<>();
             for (PropertySource<?> section : sections) {
                 Map<String, Object> properties = ((MapPropertySource) section).getSource();
-                // Spring's name for any other YAML.
+                // Spring loads YAML that is not a map as a property named "document".
                 if (!properties.isEmpty()
                         && properties.keySet().stream().allMatch(property -> property.matches("document(\\[.*)?"))) {
                     throw new IllegalArgumentException("it is not a map");

@@ -49,7 +49,10 @@ final class ConfigLocation extends ConfigDataResource {
 
     private final boolean required;
 
-    /** Identifies the {@link ImportedConfig} to load from, which only a resolver can look up. Null at the start. */
+    /**
+     * Identifies the {@link ImportedConfig} to load from. It is kept here because only a resolver can read the ID
+     * property. Null during startup.
+     */
     private final @Nullable String configId;
 
     private ConfigLocation(ConfigDataLocation location, @Nullable String profile, boolean active, Binder binder) {
@@ -60,7 +63,7 @@ final class ConfigLocation extends ConfigDataResource {
         this.configId = binder.bind(ImportedConfig.ID_PROPERTY, String.class).orElse(null);
     }
 
-    /** Returns the locations that an environment imports, by falling precedence. */
+    /** Returns the locations that an environment imports, in descending order of precedence. */
     static List<ConfigLocation> allOf(ConfigurableEnvironment environment) {
         return environment.getPropertySources().stream()
                 .filter(Marker.class::isInstance)
@@ -92,7 +95,10 @@ final class ConfigLocation extends ConfigDataResource {
         return path.endsWith("/") ? path : path + "/";
     }
 
-    /** Returns the document's key or the prefix. A profile has {@code db-dev.yaml} or {@code app,dev/}. */
+    /**
+     * Returns the document's key or the prefix. The variant for a profile looks like {@code db-dev.yaml} or
+     * {@code app,dev/}.
+     */
     String key(ConfigFormat format) {
         if (isDocument(format)) {
             String stem = StringUtils.stripFilenameExtension(path);
@@ -107,7 +113,10 @@ final class ConfigLocation extends ConfigDataResource {
         return profile == null ? prefix : prefix.replaceFirst("/\\z", "") + "," + profile + "/";
     }
 
-    /** Returns whether it has keys of its own. Only an active profile adds a prefix. */
+    /**
+     * Returns whether this location has a key range of its own. The profile variant of a prefix has one only if the
+     * profile is active.
+     */
     boolean hasRange(ConfigFormat format) {
         return profile == null || isDocument(format) || active;
     }
@@ -152,7 +161,7 @@ final class ConfigLocation extends ConfigDataResource {
         return isDocument(format) ? KeyRange.of(key(format)) : KeyRange.prefix(key(format));
     }
 
-    /** Returns whether an entry is in its {@link #range}. */
+    /** Returns whether an entry is in the {@link #range} of this location. */
     boolean has(KeyValue entry, ConfigFormat format) {
         String key = entry.key().toString();
         return hasRange(format) && (isDocument(format) ? key.equals(key(format)) : key.startsWith(key(format)));

@@ -58,7 +58,10 @@ final class ConfigRefresher implements LocalCache.Listener {
     /** Held for a whole refresh, which runs the application's code, and for the reset of a test cluster. */
     private final Lock refreshLock = new ReentrantLock();
 
-    /** Snapshots before this revision are from before or during the last reset. Guarded by {@link #refreshLock}. */
+    /**
+     * Snapshots older than this revision were taken before the last reset finished, and are ignored. Guarded by
+     * {@link #refreshLock}.
+     */
     private long resetRevision;
 
     /** @param environmentLock the monitor that Spring Cloud holds while it replaces property sources */

@@ -28,11 +28,12 @@ import org.springframework.util.ClassUtils;
 /**
  * The documents of all imports at one revision. Immutable.
  *
- * <p>Spring decides what they mean. Its own pass over configuration data runs on a copy of the environment and selects the
- * active sections, which then become separate property sources next to their markers. Spring Cloud decrypts their values.
+ * <p>Spring interprets the documents. Its processing of configuration data runs on a copy of the environment and
+ * selects the active sections, which then become separate property sources next to their markers. Spring Cloud decrypts
+ * their values.
  *
- * <p>That pass creates its loaders itself, and so does the one for {@code /actuator/refresh}. They find the documents by an
- * ID in the default properties, which Spring Cloud keeps for its pass.
+ * <p>Spring creates its own loaders for this processing, as Spring Cloud does for {@code /actuator/refresh}. The
+ * loaders find the documents by an ID in the default properties, which Spring Cloud preserves during a refresh.
  */
 final class ImportedConfig {
     static final String ID_PROPERTY = "nightjar.config.id";
@@ -49,7 +50,7 @@ final class ImportedConfig {
     /** An entry lasts for as long as an environment has its ID. */
     private static final Map<String, ImportedConfig> BY_ID = Collections.synchronizedMap(new WeakHashMap<>());
 
-    /** The lists are by rising precedence. */
+    /** The lists are in ascending order of precedence. */
     private final Map<ConfigLocation, List<MapPropertySource>> documents = new LinkedHashMap<>();
 
     /** @throws IllegalArgumentException with the key of a malformed document */
@@ -110,7 +111,7 @@ final class ImportedConfig {
         settings.put("spring.config.location", declarations);
         settings.put("spring.config.additional-location", "");
         settings.put("spring.config.import", "");
-        // Their placeholders must not be resolved again, with imported values.
+        // Placeholders in the profile settings must not be resolved again, with imported values.
         settings.put("spring.profiles.active", String.join(",", environment.getActiveProfiles()));
         settings.put("spring.profiles.default", String.join(",", environment.getDefaultProfiles()));
         pass.getPropertySources().addFirst(new MapPropertySource(id, settings));

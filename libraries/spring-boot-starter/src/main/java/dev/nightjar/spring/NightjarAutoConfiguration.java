@@ -53,7 +53,10 @@ public final class NightjarAutoConfiguration {
         return connect(properties, bundles);
     }
 
-    /** Lazy, because an application may have several clients, and then defines the beans that need one. */
+    /**
+     * Lazy, because an application may have several clients, in which case it defines its own versions of the beans
+     * that need a client.
+     */
     @Bean(destroyMethod = "")
     @Lazy
     @ConditionalOnMissingBean

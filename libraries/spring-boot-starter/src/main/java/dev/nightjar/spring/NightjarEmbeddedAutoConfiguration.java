@@ -67,7 +67,7 @@ public final class NightjarEmbeddedAutoConfiguration {
 
     /**
      * Fails the liveness check once the member cannot be started again. It is a runner because Spring Boot declares the
-     * application live just before those, which would overwrite an earlier failure.
+     * application live just before it calls the runners, which would overwrite a failure that was reported earlier.
      */
     record LivenessReporter(Nightjar instance, ApplicationEventPublisher events) implements ApplicationRunner, Ordered {
         @Override

@@ -37,7 +37,9 @@ public record NightjarEmbeddedProperties(
         @DefaultValue Map<String, String> flags) {
     static final String PREFIX = "nightjar.embedded";
 
-    /** The names without separators, which differ between files and environment variables. */
+    /**
+     * The property names without their separators, because files and environment variables use different separators.
+     */
     private static final String KNOWN_NAMES = "enabled|datadirectory|members\\d*|self|allowplaintext|flags.*";
 
     /**

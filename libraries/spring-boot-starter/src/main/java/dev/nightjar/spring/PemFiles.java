@@ -20,7 +20,9 @@ import org.springframework.boot.ssl.SslBundleKey;
 
 /** A copy of an SSL bundle as PEM files, which is the only form that the server reads. */
 record PemFiles(Path directory) {
-    /** Returns the file with the private key and its chain, which are thus replaced together. */
+    /**
+     * Returns the file that holds both the private key and its certificate chain, so that they are replaced together.
+     */
     Path identity() {
         return directory.resolve("bundle-key.pem");
     }

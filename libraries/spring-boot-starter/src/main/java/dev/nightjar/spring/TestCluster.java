@@ -24,10 +24,11 @@ import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * What the clusters that a test class declares mean for its Spring context. Needs {@code nightjar-junit}, but not JUnit.
+ * Determines which of the clusters that a test class declares, if any, its Spring context connects to. Needs
+ * {@code nightjar-junit}, but not JUnit.
  *
- * <p>Spring loads the context before JUnit calls the extensions of instances and methods. The declarations of those are
- * therefore found by reflection.
+ * <p>Spring loads the context before JUnit calls the extensions of instances and methods. The clusters that test
+ * instances and methods declare are therefore found by reflection.
  */
 sealed interface TestCluster {
     /** The one cluster of the class. */
@@ -127,7 +128,10 @@ sealed interface TestCluster {
                 || (field.getType() == Nightjar.class && Modifier.isStatic(field.getModifiers()));
     }
 
-    /** Fails a test whose instance has an extension in a field of a more general type, which only its value reveals. */
+    /**
+     * Fails a test whose instance has an extension in a field that is declared with a more general type. Only the value
+     * of such a field shows that it is an extension.
+     */
     static void checkInstance(Object test) {
         for (Field field : fields(test.getClass()).toList()) {
             if (!Modifier.isStatic(field.getModifiers())

@@ -12,7 +12,7 @@ import org.springframework.context.event.ApplicationContextEvent;
 import org.springframework.context.event.ContextClosedEvent;
 import org.springframework.context.event.ContextRefreshedEvent;
 
-/** Makes each reset of a test cluster include the live refresh of a context, for as long as that is open. */
+/** Makes each reset of a test cluster include the live refresh of a context, for as long as the context is open. */
 final class TestClusterResets implements ApplicationListener<ApplicationContextEvent>, Consumer<Runnable> {
     private final ApplicationContext context;
     private final LazyBackend backend;

@@ -25,7 +25,8 @@ final class TestContextCaching implements ContextCustomizerFactory, TestExecutio
     private record Customizer(TestCluster cluster) implements ContextCustomizer {
         @Override
         public void customizeContext(ConfigurableApplicationContext context, MergedContextConfiguration config) {
-            // For a context without a SpringApplication. This is too late for the configuration import of any other.
+            // Covers a context without a SpringApplication. With a SpringApplication, the configuration import has
+            // already run, so the properties are added earlier.
             TestClusterProperties.Source.add(cluster, context.getEnvironment());
             if (cluster instanceof TestCluster.Wired wired) {
                 context.addApplicationListener(

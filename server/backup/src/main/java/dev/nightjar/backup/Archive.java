@@ -47,10 +47,12 @@ public final class Archive implements AutoCloseable {
     /** In a list of old keys, stands for files without encryption. */
     public static final String NO_KEY = "none";
 
-    /** Added to the name of a branch's last file, it names the empty file that marks the branch as abandoned. */
+    /**
+     * The suffix of the empty marker file of an abandoned branch. It is appended to the name of the branch's last file.
+     */
     static final String ABANDONED = ".abandoned";
 
-    /** Far more than the peer URLs of any cluster. */
+    /** Far more than a cluster record needs for the peer URLs of any cluster. */
     private static final int MAX_RECORD_BYTES = 64 << 10;
 
     /** Kind, revision, sub-revision and three lengths. */
@@ -76,15 +78,16 @@ public final class Archive implements AutoCloseable {
      * What each part says about its upload.
      *
      * @param compactedRevision at the end of the upload, or -1
-     * @param epochs all that the uploader knew, oldest first
+     * @param epochs all epochs that the uploader knew, oldest first
      */
     record Header(long compactedRevision, List<Timeline.Start> epochs) {}
 
     /**
-     * What proves the content of an upload. It is encrypted with the records, because it would give away short values.
+     * The checksums that verify the content of an upload. They are encrypted together with the records, because short
+     * values could be guessed from them.
      *
      * @param from the {@link HistoryDigest} before the first record; in a base the same as {@code to}
-     * @param to the one after the last record
+     * @param to the digest after the last record
      * @param hash the uploader's hash of its store at the end of the upload, if it has computed one
      */
     record Digests(int from, int to, @Nullable KvHash hash) {}
@@ -133,7 +136,8 @@ public final class Archive implements AutoCloseable {
     }
 
     /**
-     * Reads the key file, if there is one, but does not access the archive yet. Requests outlast a short outage.
+     * Reads the key file, if there is one, but does not access the archive yet. Requests are retried during a short
+     * outage.
      *
      * @param oldKeyFiles further keys for reading, among which may be {@link #NO_KEY}
      */
@@ -141,7 +145,10 @@ public final class Archive implements AutoCloseable {
         return new Archive(url, url.open(RETRY_TIME), keyFile, oldKeyFiles);
     }
 
-    /** Opens an archive that reports failures promptly, because an {@link Uploader} retries or hands over by itself. */
+    /**
+     * Opens an archive that reports failures promptly, because an {@link Uploader} does its own retries, or hands the
+     * uploads over to another member.
+     */
     public static Archive openForUploader(BackupConfig config) throws IOException {
         return new Archive(config.url(), config.url().open(), config.keyFile(), config.oldKeyFiles());
     }
@@ -289,7 +296,10 @@ public final class Archive implements AutoCloseable {
         }
     }
 
-    /** Marks a branch as left behind, so that a restore takes it only on request. A further upload to it undoes that. */
+    /**
+     * Marks a branch as abandoned, so that a restore uses it only on request. A further upload to the branch cancels
+     * the mark.
+     */
     public void abandon(Branch branch) throws IOException {
         store.put(branch.entries().getLast().lastPart().name() + ABANDONED, new byte[0]);
     }
@@ -307,7 +317,10 @@ public final class Archive implements AutoCloseable {
         }
     }
 
-    /** With a key, a file without encryption needs {@link #NO_KEY}, because anybody could have written it. */
+    /**
+     * If a key is configured, an unencrypted file is accepted only if {@link #NO_KEY} is among the old keys, because
+     * anybody could have written the file.
+     */
     boolean canRead(Upload upload) {
         return keys.containsKey(upload.keyId());
     }

@@ -14,9 +14,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Measures the age of backed-up changes without the wall clock. Immutable.
  *
- * <p>Each {@linkplain ClusterRecord record} in the archive names an earlier one, and says for how long its uploader had
- * known that one, by its monotonic clock. The sum along this chain is never above the real age, however many uploaders
- * have run at once. Time in which no uploader ran is not counted.
+ * <p>Each {@linkplain ClusterRecord record} in the archive refers to an earlier record, and stores how long the
+ * uploader had known the earlier record, measured by its monotonic clock. The sum along this chain is never above the
+ * real age, however many uploaders have run at once. Time in which no uploader ran is not counted.
  *
  * @param last the newest record of this member's lineage; null if there is none
  * @param sinceNanos when this member first knew that record
@@ -35,7 +35,7 @@ record ArchiveClock(@Nullable ClusterRecord last, long sinceNanos) {
     /**
      * Returns the highest Raft index that was applied at least a duration ago, or -1 if none is known.
      *
-     * @param records those of this member's lineage
+     * @param records the records of this member's lineage
      */
     long indexOfAge(List<ClusterRecord> records, Duration age, long nowNanos) {
         Map<Integer, ClusterRecord> byId = new HashMap<>();

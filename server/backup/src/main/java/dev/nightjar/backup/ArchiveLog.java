@@ -47,7 +47,8 @@ public final class ArchiveLog {
      * @param since the first revision or time
      * @param until the last revision, or the time before which to end
      * @param limit the maximum number of revisions
-     * @param previousValues whether to look them up, in the files back to the base before the change
+     * @param previousValues whether to look up the previous value of each change, which reads the files back to the
+     *     preceding base
      */
     public record Query(
             RestoreTarget since, RestoreTarget until, Predicate<Change> filter, long limit, boolean previousValues) {}

@@ -40,7 +40,7 @@ public record BackupConfig(
 
     /** Whether a member without data restores itself when it starts. */
     public enum Restore {
-        /** The operator has not said. A cluster that forms by itself does not start empty beside a backup. */
+        /** The flag is not set. A cluster that bootstraps itself refuses to start empty if a backup exists. */
         UNSET,
         NEVER,
         /** It starts empty only if the location exists and holds no backup. */

@@ -20,7 +20,10 @@ import java.util.stream.Stream;
 
 /** The finished uploads of one lineage, and the points that they can restore. Immutable. */
 public final class Branch {
-    /** A base or an empty delta has the time of its upload, which a member that lags may make this long after later changes. */
+    /**
+     * A base or an empty delta carries the time of its upload. On a lagging member, that time can be up to this much
+     * later than the times of subsequent changes.
+     */
     private static final long MAX_LAG_MILLIS = TimeUnit.DAYS.toMillis(1);
 
     private final String name;
@@ -42,7 +45,9 @@ public final class Branch {
             return deltas.isEmpty() ? base : deltas.getLast();
         }
 
-        /** Returns the IDs of its keys in the order of their first use, with 0 for no encryption. */
+        /**
+         * Returns the IDs of this branch's encryption keys in the order of their first use, with 0 for no encryption.
+         */
         public List<Integer> keyIds() {
             return entries().stream()
                     .map(entry -> entry.upload().keyId())
@@ -95,12 +100,14 @@ public final class Branch {
     }
 
     /**
-     * Returns whether a restore at start may take this branch instead of another one without asking. That is so after a
-     * server was killed during an upload, which completed only after its successor had restored itself:
+     * Returns whether a restore at start may take this branch instead of another one without asking. This is the case
+     * if a server was killed during an upload, and the upload completed only after the server's successor had restored
+     * itself:
      *
      * <ul>
      *   <li>If the successor has changed nothing, the late upload has all the data.
-     *   <li>Otherwise the successor's clients have long been without the late changes, and must not lose their own.
+     *   <li>Otherwise the successor's clients have long been working without the changes of the late upload, and must
+     *       not lose their own writes.
      * </ul>
      *
      * A server that has written anything after that restore was alive, and only the operator can choose.
@@ -148,7 +155,10 @@ public final class Branch {
                 .toList();
     }
 
-    /** Follows a base until an index or a gap, in few deltas. They may overlap, and have different keys. */
+    /**
+     * Builds a chain from a base up to a Raft index or the first gap, using few deltas. The deltas may overlap, and may
+     * have different encryption keys.
+     */
     Chain chain(Entry base, long index, Predicate<Entry> usable) {
         List<Entry> chain = new ArrayList<>();
         int next = 0;
@@ -194,8 +204,8 @@ public final class Branch {
     }
 
     /**
-     * Fails if the last upload before a time, or the last one with a new revision, follows a later upload. The clock was then
-     * set back in between.
+     * Checks the last upload before the target time, and the last such upload that has a new revision. Fails if either
+     * follows an upload with a later timestamp, which means that the clock was set back between the two.
      */
     private void requireOrderedTimes(RestoreTarget target, long before) throws IOException {
         List<Upload> uploads = entries.stream()

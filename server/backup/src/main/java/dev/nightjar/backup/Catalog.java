@@ -30,7 +30,9 @@ public final class Catalog {
 
     private static final long HOUR_MILLIS = TimeUnit.HOURS.toMillis(1);
 
-    /** Keeps a wrong time in the archive from hiding the write rate. */
+    /**
+     * Limits the averaging period, so that a wrong timestamp in the archive cannot make the write rate appear too low.
+     */
     private static final long MAX_AVERAGING_MILLIS = 7 * 24 * HOUR_MILLIS;
 
     private final Archive archive;
@@ -126,7 +128,7 @@ public final class Catalog {
                 : list(archive, part -> part.upload().isBase() || isRecent(part.upload(), starts));
     }
 
-    /** An upload of no known branch has been added since the bases were listed. */
+    /** A delta that belongs to no known branch counts as recent, because it was added after the bases were listed. */
     private static boolean isRecent(Upload delta, Map<Lineage, Long> starts) {
         return starts.entrySet().stream()
                         .filter(start -> start.getKey().contains(delta))
@@ -201,7 +203,10 @@ public final class Catalog {
         return branches;
     }
 
-    /** Returns whether a restore or a forced cluster has left a branch behind, and nobody has added to it since. */
+    /**
+     * Returns whether a restore or a forced cluster has abandoned a branch, and nothing has been uploaded to the branch
+     * since.
+     */
     public boolean isAbandoned(Branch branch) {
         return annotations.abandoned.contains(branch.newest());
     }
@@ -214,7 +219,8 @@ public final class Catalog {
     }
 
     /**
-     * Returns the branches that were not abandoned, or all if every one was, as by a forced cluster that has yet to upload.
+     * Returns the branches that were not abandoned, or all branches if every one was abandoned. That happens when a
+     * forced cluster has not uploaded anything yet.
      *
      * @param branches the result of {@link #branches}
      */
@@ -243,7 +249,7 @@ public final class Catalog {
 
     /** Returns the highest Raft term of all branches, as far as it is known. */
     public long highestTerm() {
-        // Release 0.4.0 has written no records. Its restores have derived the term from the index.
+        // Release 0.4.0 wrote no cluster records, and its restores derived the term from the index.
         return annotations.records.stream().mapToLong(ClusterRecord::term).max().orElse(highestIndex() / 100);
     }
 
@@ -350,14 +356,17 @@ public final class Catalog {
         return Math.clamp(spanMillis, RevisionBump.PEAK_HOURS * HOUR_MILLIS, MAX_AVERAGING_MILLIS);
     }
 
-    /** Returns the highest average over the periods that end with the branch and have a minimum length. */
+    /**
+     * Returns the highest average write rate over the periods that end at the branch's newest upload and have a minimum
+     * length.
+     */
     private static long revisionsPerHour(Branch branch, long minPeriodMillis) {
         List<Entry> all = branch.entries();
         long revisions = 0;
         double highest = 0;
         for (int i = all.size() - 1; i > 0; i--) {
             Upload previous = all.get(i - 1).upload;
-            // The size rules out the revisions that an earlier restore has skipped.
+            // Limiting the count by the size of the upload excludes the revisions that an earlier restore has skipped.
             revisions += Math.clamp(
                     all.get(i).upload.revision() - previous.revision(), 0, all.get(i).bytes / MIN_REVISION_BYTES);
             long periodMillis = Math.max(

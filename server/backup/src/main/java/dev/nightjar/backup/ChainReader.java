@@ -33,7 +33,9 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
     private long revision = 1;
     private long millis;
 
-    /** The latest credible time so far, and whether the last record is much earlier. */
+    /**
+     * The latest credible timestamp so far. The next field says whether the last record's timestamp is much earlier.
+     */
     private long latestMillis;
 
     private boolean isClockBehind;
@@ -117,8 +119,8 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
     }
 
     /**
-     * Fails unless the changes on both sides of a time have credible times themselves. A file's name shows only the time
-     * of its last change.
+     * Fails unless the changes just before and after the target time have credible timestamps. A file's name shows only
+     * the time of its last change.
      *
      * @param nextMillis the time of the first change that is left out, or 0
      */
@@ -133,7 +135,9 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
         }
     }
 
-    /** Only the end of a delta proves the records before the target. */
+    /**
+     * Reads the rest of a delta, because the records before the target can be verified only by the digest at its end.
+     */
     private void checkRemainingRecords(OpenFile first) throws IOException {
         for (OpenFile open = first; ; open = open(open.check)) {
             open.check.addAll(open.body.records());
@@ -211,7 +215,7 @@ final class ChainReader implements BackupRecord.Cursor, AutoCloseable {
         return hash;
     }
 
-    /** Returns the upload that has that hash. */
+    /** Returns the upload that contains the hash returned by {@link #hash}. */
     Upload hashedUpload() {
         return Objects.requireNonNull(hashed);
     }

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * @param term the Raft term of the epoch
  * @param id random, and not 0
  * @param previousId the newest record that the uploader knew, or 0
- * @param elapsedMillis for how long it had known that record; see {@link ArchiveClock}
+ * @param elapsedMillis how long the uploader had known the previous record; see {@link ArchiveClock}
  * @param votersChecksum of the file's content, so that a listing shows whether the voters have changed
  */
 record ClusterRecord(

@@ -13,8 +13,9 @@ import java.util.HashSet;
 import java.util.Set;
 
 /**
- * Follows the {@link HistoryDigest} through the records of one upload. It must pass the digests at which earlier uploads
- * end, and finish at the one that the server had. Accepts any upload that has no digest. Not thread-safe.
+ * Follows the {@link HistoryDigest} through the records of one upload. The running digest must reach the final digest
+ * of each earlier upload that overlaps this one, and must end at the digest that the server recorded. Accepts any
+ * upload that has no digest. Not thread-safe.
  */
 final class DigestCheck {
     private final int end;

@@ -18,7 +18,10 @@ import java.util.concurrent.Future;
 
 /** Returns the files of some uploads in order, and downloads ahead. Not thread-safe. */
 final class Downloads implements AutoCloseable {
-    /** Most deltas are small, so that latency limits a reader. The launcher keeps as many idle connections. */
+    /**
+     * Most deltas are small, so a reader is limited by request latency. The launcher sets the number of idle HTTP
+     * connections to the same value.
+     */
     private static final int MAX_DOWNLOADS = 64;
 
     private static final long MAX_BYTES_AHEAD = 4 << 20;

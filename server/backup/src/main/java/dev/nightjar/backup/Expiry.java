@@ -59,10 +59,12 @@ final class Expiry {
     }
 
     /**
-     * Returns the test for files that are not needed to restore any point within the retention. After a failure, all are.
+     * Returns a predicate that matches the files that are not needed to restore any point within the retention. After
+     * an I/O error, it matches no file.
      *
      * @param fromIndex where the retention starts according to the {@link ArchiveClock}
-     * @param fromMillis where it starts according to the wall clock, which must agree for a base of another branch
+     * @param fromMillis where the retention starts according to the wall clock; a base of another branch counts as old
+     *     only if it is old by both clocks
      */
     Predicate<Part> select(Catalog catalog, Lineage own, long fromIndex, long fromMillis) {
         replacements = null;

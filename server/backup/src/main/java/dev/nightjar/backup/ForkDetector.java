@@ -53,12 +53,15 @@ final class ForkDetector {
     /**
      * What the last listing has found.
      *
-     * @param epochs those of this member's history, including those that it has forgotten, and the past ones of abandoned
-     *     branches
+     * @param epochs the epochs of this member's history, including epochs that the member no longer remembers, and all
+     *     but the last epoch of each abandoned branch
      * @param abandoned the last uploads of abandoned branches, by their lineage
      */
     private record Known(Set<Long> epochs, Map<Lineage, Upload> abandoned) {
-        /** Returns where the files of an epoch begin to matter. */
+        /**
+         * Returns the Raft index up to which the uploads of an epoch are abandoned, or 0 if no abandoned branch ends in
+         * that epoch.
+         */
         long abandonedIndex(long epoch) {
             return abandoned.values().stream()
                     .filter(last -> last.epoch() == epoch)
@@ -148,7 +151,7 @@ final class ForkDetector {
                     }
                 }
             }
-            // A restore at start adds an epoch, and then one without an ID.
+            // A restore at startup adds two epochs: one for its own delta, followed by one without an ID.
             int restored = own.stream().map(Timeline.Start::id).toList().lastIndexOf(Timeline.UNKNOWN) - 1;
             if (thorough && restored > 0) {
                 findNewest(
@@ -177,7 +180,10 @@ final class ForkDetector {
                 .ifPresent(found::add);
     }
 
-    /** Returns whether one of the files proves a fork. Reads the epochs after the listing, which may show a new one. */
+    /**
+     * Returns whether one of the files proves a fork. Reads this member's epochs only now, because the listing may
+     * contain an epoch that began while it was running.
+     */
     private boolean report(List<Part> files, long history) throws IOException {
         long index = appliedIndex.getAsLong();
         Lineage own = new Lineage(history, epochs.get());

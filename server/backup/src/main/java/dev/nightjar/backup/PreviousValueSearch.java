@@ -14,13 +14,13 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the values that some changes have replaced, in a scan that passes these changes. It leaves out the oldest
- * changes if the values exceed a size, or the scan ends before them. Not thread-safe.
+ * Finds the previous values of the given changes during a reverse scan that visits those changes. It omits the oldest
+ * changes if the values exceed a size limit, or if the scan ends before it reaches them. Not thread-safe.
  */
 final class PreviousValueSearch implements ReverseScan.Visitor {
     private final List<Change> changes;
 
-    // These two refer to a change by its index.
+    // Both maps identify a change by its index in the list of changes.
     private final Map<Integer, ByteString> values = new HashMap<>();
     private final Map<ByteString, Integer> waiting = new HashMap<>();
 
@@ -61,7 +61,7 @@ final class PreviousValueSearch implements ReverseScan.Visitor {
         return passed < wanted || !waiting.isEmpty();
     }
 
-    /** Returns for how many of the changes the search is complete; at least one. */
+    /** Returns the number of changes for which the search is complete, which is at least one. */
     int count() {
         return Math.max(1, passed);
     }

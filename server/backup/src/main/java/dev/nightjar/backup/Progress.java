@@ -27,7 +27,7 @@ final class Progress {
      *
      * @param index the end of the last upload
      * @param checkedIndex at least {@code index}; the entries between them change nothing that is backed up
-     * @param digest of the history at both; 0 if it is not known
+     * @param digest the history digest, which is the same at both indexes; 0 if it is not known
      */
     record Position(long history, long index, long revision, long checkedIndex, int digest) {}
 
@@ -52,7 +52,10 @@ final class Progress {
         }
     }
 
-    /** Records that an upload is needed after a position, unless that is outdated. The earliest time counts until the position advances. */
+    /**
+     * Records that an upload is needed after a position. Does nothing if that position is no longer the current one.
+     * The earliest of the given times is kept until the position advances.
+     */
     synchronized void markPending(Position after, long millis) {
         if (after.equals(position)) {
             pendingMillis = pendingMillis == 0 ? millis : Math.min(pendingMillis, millis);

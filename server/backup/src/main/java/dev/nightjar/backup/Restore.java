@@ -67,7 +67,7 @@ public final class Restore {
      * @param millis the time of the last restored change, or 0 if it is unknown
      */
     public record Result<T>(T written, long revision, long millis) {
-        /** Returns the revision, and the first time that includes it. */
+        /** Returns the revision, and the earliest restore time that includes that revision. */
         public String describe() {
             return "revision " + revision + (millis == 0 ? "" : " (" + Upload.formatTime(millis + 1) + ")");
         }
@@ -76,8 +76,9 @@ public final class Restore {
     /**
      * The outcome of {@link #verify}.
      *
-     * @param hash the newest hash that the server has recorded, which the restored store has too; null if there is none
-     * @param digest the digest of the server's history, which the restored changes reach too; 0 if there is none
+     * @param hash the newest hash that the server has recorded, which matches the restored store; null if there is none
+     * @param digest the digest of the server's history, which matches the digest of the restored changes; 0 if there is
+     *     none
      */
     public record Verified(long keys, @Nullable KvHash hash, int digest) {}
 
@@ -162,9 +163,9 @@ public final class Restore {
     }
 
     /**
-     * Restores the latest point for a member that takes over the branch. Before the member can start, the raised revision
-     * is added to the branch as a delta in an epoch of its own. The chain thus continues without a new base, and a later
-     * restore neither finds two histories nor uses a revision again.
+     * Restores the latest point for a member that takes over the branch. Before the member can start, the revision bump
+     * is added to the branch as a delta in an epoch of its own. The chain thus continues without a new base, and a
+     * later restore neither finds two histories nor reuses a revision.
      *
      * @param index the Raft index of the restored state, which must exceed all in the archive
      * @param raisedRevision 0 keeps the revision and the history
@@ -266,7 +267,10 @@ public final class Restore {
         }
     }
 
-    /** Returns the digest at the end of an upload. Without its key, verifies only checksums and returns none. */
+    /**
+     * Returns the digest at the end of an upload. If the upload's encryption key is not available, verifies only the
+     * checksums and returns {@link HistoryDigest#NONE}.
+     */
     private int checkUpload(Iterator<Downloads.Download> files, Collection<Integer> earlier) throws IOException {
         DigestCheck check = null;
         while (true) {

@@ -31,7 +31,10 @@ public record RestoreTarget(long revision, long millis, long nowMillis) {
         return millis != Long.MAX_VALUE;
     }
 
-    /** Returns whether a time must stem from a clock that was ahead, because it is after both this point and the present. */
+    /**
+     * Returns whether the time of a change is later than both this target and the time of the restore, which means that
+     * the server's clock was ahead.
+     */
     boolean isInFuture(long changeMillis) {
         return UploadPolicy.isBehind(Math.max(millis, nowMillis), changeMillis);
     }

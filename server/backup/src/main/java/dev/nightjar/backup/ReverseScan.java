@@ -21,11 +21,11 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Visits the puts and deletes of a branch, newest first and each once, with one file in memory besides the downloads.
- * It follows deltas as far back as they reach, because only they are never compacted. A base then supplies what it has
- * of the revisions before them. Runs once, and is not thread-safe.
+ * It follows deltas as far back as they reach, because deltas, unlike bases, are never compacted. For earlier
+ * revisions, it visits the changes that a base still contains. Runs once, and is not thread-safe.
  */
 final class ReverseScan {
-    /** That of an empty store, which no change has. */
+    /** The revision of an empty store. No change has this revision. */
     static final long FIRST_REVISION = 1;
 
     private final Archive archive;
@@ -82,8 +82,8 @@ final class ReverseScan {
     }
 
     /**
-     * Visits the changes back to the last base before a revision, and all of that base. A gap ends it earlier, so that
-     * it never skips a change of a key and then visits an older one.
+     * Visits the changes back to the last base before a revision, and then all changes in that base. The scan stops
+     * early at a gap, so that it never skips a change of a key and then visits an older one.
      */
     void visitChain(long before) throws IOException {
         while (true) {
@@ -147,7 +147,7 @@ final class ReverseScan {
             }
         }
         long start = index;
-        // The oldest delta may begin with a raise, which does not tell the revision before it.
+        // The oldest delta may begin with a revision bump, which does not record the revision that preceded it.
         intact(upload -> upload.to() >= start)
                 .findFirst()
                 .ifPresent(entry -> skipTo(entry.upload().revision()));
@@ -191,7 +191,10 @@ final class ReverseScan {
         skipTo(older);
     }
 
-    /** Visits the uncompacted history after one revision, and what compaction has left after another. */
+    /**
+     * Visits a base's uncompacted changes above revision {@code after}, and the changes above {@code compactedAfter}
+     * that have survived compaction.
+     */
     private void readBase(Entry base, long after, long compactedAfter) throws IOException {
         boolean reported = false;
         try (Downloads downloads = new Downloads(archive, List.of(base), true)) {

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  *   HISTORY/EPOCH/TO-FROM-REVISION-MILLIS-KEY-NONCE-PART.delta.part   earlier parts, from 0
  * </pre>
  *
- * @param history names the top directory; the first epoch that the first uploader knew
+ * @param history the name of the top directory, which is the first epoch that the first uploader knew
  * @param epoch the epoch of the entry at {@code to}
  * @param isBase whether it holds the whole state at {@code to}, or else the changes after {@code from}
  * @param from a Raft index; in a base the same as {@code to}
@@ -29,7 +29,8 @@ import org.jspecify.annotations.Nullable;
  * @param revision the revision at {@code to}
  * @param millis the time of the last change, or of the upload if it is a base or empty
  * @param keyId identifies the encryption key; 0 for none
- * @param nonce random, so that no upload overwrites another; in a {@linkplain #isResume resume}, part of the epoch
+ * @param nonce random, so that no upload overwrites another; in a {@linkplain #isResume resume delta}, the low 32 bits
+ *     of the epoch
  */
 public record Upload(
         long history,
@@ -95,7 +96,10 @@ public record Upload(
         return "revision " + revision + " (" + endTime() + ")";
     }
 
-    /** Returns the first time that includes all its changes. A {@link RestoreTarget} excludes its own millisecond. */
+    /**
+     * Returns the earliest restore time that includes all changes of this upload. This is one millisecond after its
+     * time, because the time of a {@link RestoreTarget} is exclusive.
+     */
     public String endTime() {
         return formatTime(millis + 1);
     }

@@ -23,7 +23,7 @@ record UploadPolicy(BackupConfig config, Limits limits, int keyId) {
     /** Clocks that differ by more than this are wrong, and not merely skewed or read at different moments. */
     static final long CLOCK_TOLERANCE_MILLIS = TimeUnit.MINUTES.toMillis(1);
 
-    /** A delta costs a restore one request, so a small base is replaced after fewer deltas than a large one. */
+    /** A restore needs one request per delta, so a small base is replaced after fewer deltas than a large one. */
     private static final int MIN_CHAIN_DELTAS = 2000;
 
     private static final long BASE_BYTES_PER_DELTA = 8 << 10;
@@ -36,7 +36,7 @@ record UploadPolicy(BackupConfig config, Limits limits, int keyId) {
     /**
      * The limits of a chain bound the time of a restore.
      *
-     * @param handover how long a member fails before it lets another one try
+     * @param handover how long a member's uploads may fail before it lets another member take over
      * @param chainBytes a chain ends when its deltas exceed both this size and its base
      * @param chainDeltas it also ends with this number of deltas, or with fewer if its base is small
      */
@@ -88,14 +88,14 @@ record UploadPolicy(BackupConfig config, Limits limits, int keyId) {
         return newest;
     }
 
-    /** Returns the size of the further deltas with which a chain is full. */
+    /** Returns how many more bytes of deltas a chain can take before it is full. */
     long remainingBytes(Chain chain) {
         return chain.base().bytes() + Math.max(limits.chainBytes, chain.base().bytes()) - chain.bytes();
     }
 
     /**
-     * Returns whether this member should replace a chain. One that is behind its end leaves that to the others. A wrong
-     * clock causes an early base at worst.
+     * Returns whether this member should replace a chain. A member that has not yet applied the end of the chain leaves
+     * the replacement to the other members. A wrong clock causes an early base at worst.
      */
     boolean isFull(Chain chain, long appliedIndex, long nowMillis) {
         if (chain.deltas().isEmpty() || chain.end().to() > appliedIndex) {

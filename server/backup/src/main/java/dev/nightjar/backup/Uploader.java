@@ -46,9 +46,9 @@ import org.slf4j.LoggerFactory;
  * Keeps an archive up to date with a member's store while it is {@linkplain #activate active}. Only committed state is
  * read and no file is overwritten, so any number of members may be active, however stale they are. Thread-safe.
  *
- * <p>One thread uploads deltas from the store's {@link Backlog}. Another lists the archive after some of them, uploads
- * a base if the newest chain is broken, old or long, and deletes expired files. Neither makes a request while nothing
- * changes, unless the member restores itself at start: it must then notice a second server on its archive.
+ * <p>One thread uploads deltas from the store's {@link Backlog}. Another lists the archive after some of those uploads,
+ * uploads a base if the newest chain is broken, old or long, and deletes expired files. Neither makes a request while
+ * nothing changes, unless the member restores itself at start: it must then notice a second server on its archive.
  *
  * <p>{@link UploadPolicy}, {@link Expiry} and {@link ArchiveClock} make the decisions. This class reads the clocks and
  * makes the requests.
@@ -72,7 +72,10 @@ public final class Uploader implements AutoCloseable {
     /** A store of this size is hashed in milliseconds, so that each delta can carry its hash. */
     private static final long MAX_HASHED_BYTES = 8 << 20;
 
-    /** Servers overlap when one replaces the other, so the interval of probes starts short and grows to this. */
+    /**
+     * Two servers may run at the same time while one replaces the other, so the interval between fork probes starts
+     * short and grows to this limit.
+     */
     private static final long MAX_PROBE_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     private final BackupConfig config;
@@ -110,8 +113,8 @@ public final class Uploader implements AutoCloseable {
     private final AtomicReference<@Nullable ArchiveClock> clock = new AtomicReference<>();
 
     /**
-     * A delta must reach this index even if it is empty: the end of the newest base, or a restore could not tell an idle
-     * period from a gap; or the start of a fork, or a restore would see only the other side.
+     * A delta must reach this index, even if the delta is empty. The index is either the end of the newest base, so
+     * that a restore can tell an idle period from a gap, or the start of a fork, so that a restore sees both branches.
      */
     private volatile long requiredIndex;
 
@@ -187,7 +190,7 @@ public final class Uploader implements AutoCloseable {
     // ---- Coordination
 
     /**
-     * Lets deltas start before the first listing, which in a large archive can take longer than a shutdown may.
+     * Lets deltas start before the first listing, which in a large archive can take longer than the shutdown timeout.
      *
      * @param upload the {@linkplain Restore#resumedAt end of the chain} from which this member has just been restored
      */
@@ -593,7 +596,8 @@ public final class Uploader implements AutoCloseable {
             }
             uploadBase(lineage.history());
         } else {
-            // Also for a delta from before the first listing, or an upload of a member that was killed right after it.
+            // An upload has no cluster record if it preceded the first listing, or if its member was killed right after
+            // the upload.
             boolean unrecorded = records.isEmpty()
                     || records.getLast().index() < Objects.requireNonNull(end).to();
             recordCluster(lineage.history(), unrecorded ? end : null);
@@ -628,7 +632,7 @@ public final class Uploader implements AutoCloseable {
                 && readDigest(base.lastPart()).equals(OptionalInt.of(HistoryDigest.NONE));
     }
 
-    /** Returns whether an index follows an upload, and this member still has the changes between them. */
+    /** Returns whether a Raft index is after the end of an upload, and this member still has the changes in between. */
     private boolean hasChanges(Upload after, long index) {
         if (after.to() >= index || index > store.appliedIndex()) {
             return false;

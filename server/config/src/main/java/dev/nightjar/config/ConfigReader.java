@@ -182,7 +182,8 @@ final class ConfigReader {
     private InitialCluster initialCluster() throws ConfigException {
         String members = flags.get(Flags.INITIAL_CLUSTER);
         String token = flags.get(Flags.INITIAL_CLUSTER_TOKEN);
-        // With equal flags, a standby would get its source's IDs. Automatic bootstrap uses random ones.
+        // A standby with the same flags as its source would otherwise get the same cluster and member IDs. Automatic
+        // bootstrap uses random IDs.
         if (!flags.get(Flags.STANDBY_OF).isEmpty()
                 && !flags.get(Flags.INITIAL_CLUSTER_STATE).equals("auto")) {
             token += "-standby";

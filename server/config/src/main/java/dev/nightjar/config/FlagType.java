@@ -17,7 +17,10 @@ final class FlagType<T> {
     static final FlagType<String> STRING = new FlagType<>("string", text -> text);
     static final FlagType<Boolean> BOOL = new FlagType<>("bool", FlagType::parseBool);
 
-    /** Parses to an empty text for false, and otherwise to {@code true} or the confirmation that a refusal has named. */
+    /**
+     * Parses to an empty text for false, and otherwise to {@code true} or {@code at-INDEX}, the confirmation that the
+     * server asks for when it refuses to force a new cluster.
+     */
     static final FlagType<String> FORCE =
             new FlagType<>("bool|at-INDEX", text -> text.matches("at-[0-9]+") ? text : parseBool(text) ? "true" : "");
 

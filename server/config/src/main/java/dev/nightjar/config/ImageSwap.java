@@ -12,8 +12,8 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * Keeps a server in the container image from starting empty or open, because the deployment was written for an image
- * with other defaults.
+ * Keeps a server in the container image from starting without its data or without authentication when the deployment
+ * was written for an image with other defaults.
  *
  * <p>Where only the working directory differed, the data directory of the other image is used. In other cases the start
  * is refused. A data directory that has data is always used as configured.
@@ -22,7 +22,10 @@ final class ImageSwap {
     /** The image sets this variable to {@code true}. */
     static final String VARIABLE = "NIGHTJAR_SWAP_CHECK";
 
-    /** Those of this image and etcd's; of Kubernetes' and older etcd images; and of Nightjar 0.3.0. */
+    /**
+     * The working directories, in this order, of this image and etcd's, of Kubernetes' and older etcd images, and of
+     * the Nightjar 0.3.0 image.
+     */
     private static final List<String> WORKING_DIRECTORIES = List.of("var/lib/etcd", "", "var/lib/nightjar");
 
     private static final String BITNAMI_DATA = "bitnami/etcd/data";
@@ -66,7 +69,10 @@ final class ImageSwap {
         }
     }
 
-    /** Prefers the one that leads to data, and then one that leads to a volume, where new data outlives the container. */
+    /**
+     * Prefers the working directory under which the data directory has data, and then one that puts the data directory
+     * on a volume, where new data outlives the container.
+     */
     private Path chooseWorkingDirectory(Path dataDir) throws ConfigException {
         List<Path> bases = WORKING_DIRECTORIES.stream().map(root::resolve).toList();
         boolean sameInEveryImage = dataDir.isAbsolute() || !workingDirectory.equals(bases.getFirst());
@@ -128,7 +134,7 @@ final class ImageSwap {
     }
 
     private void checkPassword(FlagValues flags) throws ConfigException {
-        // The second variable sets the flag, unless there is a configuration file.
+        // ETCD_ROOT_PASSWORD_FILE itself sets --root-password-file, unless there is a configuration file.
         for (String variable : List.of("ETCD_ROOT_PASSWORD", "ETCD_ROOT_PASSWORD_FILE")) {
             if (!environment.getOrDefault(variable, "").isEmpty()
                     && flags.get(Flags.ROOT_PASSWORD_FILE).isEmpty()) {

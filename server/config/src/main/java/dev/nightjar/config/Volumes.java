@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 
 /** The directories that are mounted into this container, and the data directories on them. */
 final class Volumes {
-    /** Finds {@code /var/lib/etcd/data} on a volume at {@code /var}. */
+    /** Deep enough to find {@code /var/lib/etcd/data} on a volume at {@code /var}. */
     static final int MAX_DEPTH = 3;
 
     /** The entries searched on each volume, so that a large one does not delay the start. */

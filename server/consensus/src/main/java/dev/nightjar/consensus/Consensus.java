@@ -30,9 +30,9 @@ public interface Consensus extends AutoCloseable {
     CompletableFuture<Long> readBarrier(Duration timeout);
 
     /**
-     * Performs a read barrier that waits for no disk. The future completes once a quorum has confirmed that no later leader
-     * was elected before the call, with whether this member has also applied all entries that were acknowledged by then.
-     * It fails like {@link #readBarrier}.
+     * Performs a read barrier that waits for no disk. The future completes once a quorum has confirmed that no later
+     * leader was elected before the call. Its value is true if this member has also applied all entries that were
+     * acknowledged by then. It fails like {@link #readBarrier}.
      *
      * @param term a term in which this member has been reported as the leader
      */
@@ -60,7 +60,7 @@ public interface Consensus extends AutoCloseable {
         return List.of();
     }
 
-    /** Tests the disk with a write, and completes with whether this member could persist a vote within the timeout. */
+    /** Tests the disk with a write, and completes with true if this member could persist a vote within the timeout. */
     default CompletableFuture<Boolean> probeDisk(Duration timeout) {
         return CompletableFuture.completedFuture(true);
     }

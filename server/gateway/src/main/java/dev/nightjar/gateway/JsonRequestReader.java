@@ -50,7 +50,10 @@ final class JsonRequestReader implements RequestReservation.Receiver {
     /** The text of a request, its strings and its message. */
     private static final int REQUEST_COPIES = 3;
 
-    /** The assumed size of a large request without a content-length: the default limit. A raised one may exceed the memory. */
+    /**
+     * The assumed size of a large request without a content-length: the default request size limit. A higher configured
+     * limit is not used here, because it may exceed the available memory.
+     */
     private static final int UNKNOWN_LENGTH_BYTES = 4 << 20;
 
     /** Truncates parser errors, which can quote the input. */

@@ -47,10 +47,10 @@ record Route(
     /** Allows a transaction of roughly ten thousand operations, which takes about 50 ms to parse. */
     private static final int DEFAULT_MAX_VALUES = 100_000;
 
-    /** The field names and punctuation of a compare or an operation, which protobuf does not have. */
+    /** The bytes that JSON adds to the protobuf size of a compare or an operation, for field names and punctuation. */
     private static final int JSON_BYTES_PER_OP = 128;
 
-    /** As many as a put with all its fields has. */
+    /** The number of JSON values in a put that has all its fields set. */
     private static final int VALUES_PER_OP = 8;
 
     /** The protobuf size of a put with a key of two bytes. */

@@ -117,7 +117,10 @@ final class BackupLogCommand extends BackupCommand.ArchiveCommand {
 
     private record Row(KeyChange change, @Nullable ValueDiff values) {}
 
-    /** Restores the order within each revision, which is read backwards. A very large one is printed in chunks. */
+    /**
+     * Prints the changes of each revision in their original order, although the archive is read backwards. A very large
+     * revision is printed in chunks.
+     */
     private final class Rows implements ArchiveLog.Listener, AutoCloseable {
         private static final int MAX_CHUNK_BYTES = 16 << 20;
         private static final int ROW_OVERHEAD_BYTES = 200;

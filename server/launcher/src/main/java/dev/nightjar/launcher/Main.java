@@ -98,7 +98,7 @@ public final class Main {
         properties.putIfAbsent("jdk.tls.maxCertificateChainLength", "100");
     }
 
-    /** Makes the settings for S3 that the JDK and the SDK's credential providers take only from system properties. */
+    /** Sets the S3 options that the JDK and the SDK's credential providers read only from system properties. */
     private static void configureS3() {
         Properties properties = System.getProperties();
         properties.putIfAbsent(

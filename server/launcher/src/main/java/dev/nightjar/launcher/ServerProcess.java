@@ -132,7 +132,7 @@ final class ServerProcess {
     private final ServerConfig config;
     private final boolean terminal;
 
-    /** For the lines that repeat the configuration in etcd's words, which a terminal gets only as a summary. */
+    /** Logs the lines that repeat the configuration in etcd's wording. On a terminal they are replaced by a summary. */
     private final Logger details;
 
     private final IntConsumer exit;
@@ -220,7 +220,8 @@ final class ServerProcess {
 
     /**
      * Exits because the server has stopped by itself; a restart recovers all acknowledged writes. Removal from the
-     * cluster is a normal exit, unless a supervisor's restart would undo it.
+     * cluster is a normal exit. With {@code --initial-cluster-state=auto} the process stays idle instead, because the
+     * member would join again if a supervisor restarted it.
      */
     private void onServerStopped(Throwable cause) {
         if (stopping.get()) {
@@ -230,7 +231,7 @@ final class ServerProcess {
         if (cause instanceof MemberRemovedException) {
             LOG.atWarn().addKeyValue("error", cause.getMessage()).log("server error");
             if (config.cluster().isAuto()) {
-                // Not on this thread, which belongs to the server.
+                // The server cannot be closed on the current thread, which is one of its own threads.
                 Thread.ofPlatform().name("nightjar-close").start(() -> {
                     var _ = Objects.requireNonNull(running.get()).close().getAsBoolean();
                     stayIdle();

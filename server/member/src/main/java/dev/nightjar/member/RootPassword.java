@@ -49,7 +49,7 @@ final class RootPassword {
     private static final String ROOT = "root";
     private static final long RETRY_MILLIS = 200;
 
-    /** Far more than a valid password with its line ending, in case the path names something endless. */
+    /** Far more than a valid password with its line ending, in case the path is an endless device or pipe. */
     private static final int MAX_READ_BYTES = 4096;
 
     private final @Nullable String password;

@@ -125,7 +125,10 @@ final class ServerStartup {
     private @Nullable AuditLog auditLog;
     private @Nullable Archive archive;
 
-    /** If so, a removal during this start is new. An earlier one is no reason to stay away from the cluster. */
+    /**
+     * Whether a quorum has admitted or confirmed this member during this start. Only then is a removal known to be new;
+     * an older removal must not keep the member from joining again.
+     */
     private boolean isKnownMember;
 
     ServerStartup(
@@ -293,7 +296,10 @@ final class ServerStartup {
         return router;
     }
 
-    /** A member without the flag also leads a standby, if only to say so or to promote it by force. */
+    /**
+     * A member without {@code --standby-of} can also become the leader of a standby. It must then at least report that
+     * the flag is missing, and allow a forced promotion.
+     */
     private void startStandby(Node node, Standby standby) throws StartupException {
         StandbyRegistry registry = node.state.registries.standby();
         StandbyConfig flags = config.standby();
@@ -399,7 +405,10 @@ final class ServerStartup {
         }
     }
 
-    /** Proposes the bump that {@code backup restore} has deferred, until this or another member's is applied. */
+    /**
+     * Proposes the revision bump that {@code backup restore} has deferred, and retries until a bump from this or
+     * another member is applied.
+     */
     private void bumpRevision(Node node) throws StartupException {
         RevisionBump bump = InitialState.pendingBump(node.state.store);
         while (bump != null) {
@@ -584,7 +593,9 @@ final class ServerStartup {
         return listener;
     }
 
-    /** Commits this member's name and client URLs. One that has joined by itself also becomes a voter. */
+    /**
+     * Commits this member's name and client URLs. A member that has joined automatically is also promoted to a voter.
+     */
     private CompletableFuture<Void> enterCluster(Node node, EventLoops loops) {
         List<String> clientUrls = ServerUrl.toStrings(config.client().advertiseUrls());
         if (!config.cluster().isAuto()) {

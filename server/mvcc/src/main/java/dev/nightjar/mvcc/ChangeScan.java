@@ -109,8 +109,8 @@ public final class ChangeScan {
     }
 
     /**
-     * Visits the same changes by reading the log backwards, a window of whole revisions at a time. It too holds nothing
-     * between steps. Not thread-safe.
+     * Visits the same changes as {@link ChangeScan} by reading the log backwards, a window of whole revisions at a
+     * time. It also holds no references between steps. Not thread-safe.
      */
     public static final class Backward {
         private static final int WINDOW_BYTES = 256 << 10;

@@ -10,7 +10,9 @@ import org.jspecify.annotations.Nullable;
 /** The store's history as the watch engine reads it. Thread-safe, except for {@link #retainHistory}. */
 public interface ChangeSource extends ChangeHistory, PreviousValues {
 
-    /** Returns whether a restore has raised the revision, in order to make the watchers of other histories reload. */
+    /**
+     * Returns whether a restore has bumped the revision, which it does to make the watchers of other histories reload.
+     */
     boolean isRaised();
 
     /**

@@ -62,7 +62,10 @@ public final class Compaction implements CompactionStatus, RecordStore.MergeInde
     /** The number of consecutive compactions that have begun while an index snapshot was due. */
     private int compactionsWhileSnapshotDue;
 
-    /** Whether the index waits until a full queue of dropped changes is empty. */
+    /**
+     * Whether index compaction is paused because the queue of dropped changes became full. It resumes when the queue is
+     * empty.
+     */
     private boolean drainingQueue;
 
     private boolean defragmenting;
@@ -139,7 +142,10 @@ public final class Compaction implements CompactionStatus, RecordStore.MergeInde
         indexCompactedRevision = Math.max(loadedRevision, target);
     }
 
-    /** Returns what keeps the garbage in the log from filling the memory while the index is built without a snapshot. */
+    /**
+     * Returns a compaction that runs while the index is rebuilt from the log without a snapshot, so that compacted
+     * changes do not fill the memory.
+     */
     ReplayCompaction newReplayCompaction() {
         return new ReplayCompaction(index, this::dropAtStartup);
     }
@@ -195,7 +201,10 @@ public final class Compaction implements CompactionStatus, RecordStore.MergeInde
         return indexCompaction != null || indexCompactedRevision < published.compactionLimit();
     }
 
-    /** Advances the hash, and releases the records that it has just brought into the page cache. False when done. */
+    /**
+     * Advances the hash, and releases the records that it has just brought into the page cache. Returns false when the
+     * pass is complete.
+     */
     private boolean logPassStep(long maxRecords) {
         return releaseStep(hashes.nextRevision()) || hashes.step(maxRecords) || releaseStep(Long.MAX_VALUE);
     }
@@ -285,8 +294,9 @@ public final class Compaction implements CompactionStatus, RecordStore.MergeInde
     // ---- index snapshots
 
     /**
-     * Returns whether the log has changed enough to justify a new index snapshot. One that interrupts a compaction costs
-     * another pass over the log, so it waits, unless compactions follow each other without a break.
+     * Returns whether the log has changed enough to justify a new index snapshot. A snapshot that interrupts a
+     * compaction costs another pass over the log, so it waits until the compaction ends, unless compactions follow each
+     * other without a break.
      */
     public synchronized boolean isIndexSnapshotDue() {
         return (indexCompaction == null || compactionsWhileSnapshotDue > 1) && records.isIndexSnapshotDue();
@@ -333,7 +343,8 @@ public final class Compaction implements CompactionStatus, RecordStore.MergeInde
      */
     synchronized void writeFinalSnapshot() throws IOException {
         abortSnapshot();
-        // An unfinished compaction would first have to read its dropped records, which the next startup reads too.
+        // No snapshot is written during a compaction: it would first have to read the dropped records, and the next
+        // startup can read them instead.
         if (indexCompaction == null && records.bytesSinceIndexSnapshot() >= MIN_REPLAY_BYTES_FOR_FINAL_SNAPSHOT) {
             try {
                 records.finishOrAbortMerge(this);

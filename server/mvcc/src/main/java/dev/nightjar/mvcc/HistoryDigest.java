@@ -65,7 +65,7 @@ public final class HistoryDigest {
         return length + 1;
     }
 
-    /** Adds any row, with at most so many bytes of its body. */
+    /** Adds a row of any type, with at most {@code maxBytes} of its body. */
     public static int addRow(int digest, int type, byte[] id, byte[] body, int maxBytes) {
         return add(
                 add(digest, type, ByteBuffer.wrap(id)),

@@ -39,7 +39,7 @@ public final class MvccStore extends StoreWriter implements AutoCloseable {
     /**
      * Like {@link #open(RecordStore, RowTable...)}, with an executor that frees memory in the background.
      *
-     * @param maxListedBytes the limit on the changes that a commit returns
+     * @param maxListedBytes the maximum total size of the changes that a commit returns
      */
     public static MvccStore open(RecordStore records, Executor background, long maxListedBytes, RowTable... tables)
             throws IOException {

@@ -53,7 +53,7 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
         return Objects.requireNonNull(factory.index, "the index has been freed");
     }
 
-    /** Keeps only the files from now on, so that a snapshot install can free the index. Idempotent. */
+    /** Releases the index but keeps the files, so that a snapshot install can free the index. Idempotent. */
     synchronized void releaseIndex() {
         if (holdsIndex) {
             holdsIndex = false;
@@ -227,7 +227,10 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
         private final PublishedState published;
         private final RevisionTimes times;
 
-        /** Null after its last reference, so that the remaining readers do not keep its nodes on the heap. */
+        /**
+         * Null once the last reference to the index is released, so that the remaining readers do not keep its nodes on
+         * the heap.
+         */
         private volatile @Nullable KeyIndex index;
 
         /** One per scope that holds the index, plus the store's own until {@link #retire}. */

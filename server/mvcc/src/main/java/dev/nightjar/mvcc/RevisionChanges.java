@@ -7,8 +7,9 @@ package dev.nightjar.mvcc;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An iterator over the changes of consecutive revisions, unaffected by later compactions. It has the previous value of
- * the change that it returned last, and one that it has found once is found again after a restart. Not thread-safe.
+ * An iterator over the changes of consecutive revisions, unaffected by later compactions. It provides the previous
+ * value of the change that it returned last. A previous value that it has found once is still available after
+ * {@link #restart}. Not thread-safe.
  */
 public interface RevisionChanges extends PreviousValues, AutoCloseable {
     /** Returns the next change, or null at the end. */

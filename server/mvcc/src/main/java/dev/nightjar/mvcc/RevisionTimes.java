@@ -85,7 +85,10 @@ public final class RevisionTimes {
         return lastMillis;
     }
 
-    /** Goes back from a time. What a jump has skipped does not count, because that time may never have passed. */
+    /**
+     * Subtracts a duration from a time. Periods that a clock jump has skipped do not count toward the duration, because
+     * that time may never have passed.
+     */
     public long subtract(long millis, long durationMillis) {
         long result = millis - durationMillis;
         long end = millis;
@@ -196,7 +199,7 @@ public final class RevisionTimes {
         }
     }
 
-    /** Gives a raised revision the time of the previous one. */
+    /** Gives a bumped revision the time of the previous revision. */
     void onRaise(WriteBatch batch, long revision) {
         addJump(batch, new Jump(revision, lastMillis, lastMillis));
     }

@@ -258,8 +258,8 @@ final class StoreChanges implements ChangeSource {
         private long position;
 
         /**
-         * The addresses of moved previous values, in pages by position; null once dropped. Only the index knows them, and
-         * pinning it instead would let a slow client delay compactions.
+         * The addresses of moved previous values, in pages by position; null once dropped. Only the index has these
+         * addresses, and pinning the index instead of copying them would let a slow client delay compactions.
          */
         private @Nullable Map<Long, long[]> movedAddresses = new HashMap<>();
 

@@ -86,8 +86,8 @@ public abstract sealed class StoreReader permits StoreWriter {
     }
 
     /**
-     * Returns the off-heap memory of the key index, plus what deleting every key would add,
-     * because a full index is recovered by deleting. Compaction lowers it.
+     * Returns the off-heap memory of the key index, plus what deleting every key would add, because deleting keys is
+     * how a store recovers from a full index. Compaction lowers it.
      */
     public long indexBytes() {
         return state.index.offHeapBytes() + keyCount() * KeyIndex.DELETE_BYTES;

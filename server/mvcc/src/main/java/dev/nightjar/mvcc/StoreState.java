@@ -142,7 +142,7 @@ final class StoreState {
             throw new IOException("the snapshot in " + checkpoint + " is not newer than the store: it ends at " + next
                     + ", the store at " + current);
         }
-        // Memory need not hold two large indexes.
+        // Moves the old index to a mapped file, so that two large indexes need not fit into memory at once.
         compaction.runPaused(() -> index.spill(arena -> records.allocateFileBacked(arena, index.offHeapBytes())));
         try {
             return open(successor, beforeFirstWrite, maxListedBytes, tables);

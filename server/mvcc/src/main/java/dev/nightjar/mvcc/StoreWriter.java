@@ -45,7 +45,7 @@ import java.util.stream.IntStream;
  */
 public abstract sealed class StoreWriter extends StoreReader permits MvccStore {
 
-    /** The state that is written to; differs from that of the readers only between install and publish. */
+    /** The state that is written to; differs from the state that readers use only between install and publish. */
     private StoreState writeState;
 
     StoreWriter(StoreState initial, BatchPermit batchPermit, Executor background) {
@@ -253,7 +253,9 @@ public abstract sealed class StoreWriter extends StoreReader permits MvccStore {
 
     private static final class LeasedKeyScan extends IndexScan {
 
-        /** Offsets take half the heap of addresses, and sorting copies only those of one file. */
+        /**
+         * Offsets take half as much heap as addresses would, and sorting copies the offsets of only one file at a time.
+         */
         private final NavigableMap<Integer, IntStream.Builder> offsetsByFile = new TreeMap<>();
 
         LeasedKeyScan(KeyIndex index) {

@@ -52,7 +52,7 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
 
     private FrameInfo current;
 
-    /** Includes all writes so far, whereas that of {@link #current} is updated by a commit. */
+    /** Includes all writes so far, whereas the digest in {@link #current} is updated only by a commit. */
     private int digest;
 
     private volatile long framesStarted;

@@ -19,6 +19,9 @@ public interface AutomaticActionObserver {
     /** A defragmentation has ended; {@code failure} is null if it succeeded. */
     default void onDefragmented(@Nullable Exception failure) {}
 
-    /** A member that joins by itself was added or promoted, or its old entry was removed. */
+    /**
+     * Called when a member that joins automatically has been added or promoted, or its old membership entry has been
+     * removed.
+     */
     default void onMembershipChanged(MemberChange change) {}
 }

@@ -51,7 +51,7 @@ final class NodeStateMachine implements StateMachine {
         /**
          * Entries up to {@code index} are committed to the store.
          *
-         * @param bytes their size since the last call that allowed a snapshot
+         * @param bytes the size of the entries applied since the last call that allowed a snapshot
          */
         void onApplied(long index, long bytes, boolean allowsSnapshot);
 

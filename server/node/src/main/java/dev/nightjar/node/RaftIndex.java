@@ -9,7 +9,7 @@ import dev.nightjar.mvcc.StoreReader;
 /**
  * The Raft index that clients and operators see.
  *
- * <p>etcd takes a log entry for each write, and programs rely on that: OpenShift's restore script derives its revision
+ * <p>etcd uses one log entry for each write, and programs rely on that: OpenShift's restore script derives its revision
  * bump from the index. Here an entry holds many writes, so the revision is added to the log index. The sum is never
  * below the revision, grows with every entry, and is equal on members that have applied the same entries.
  */
@@ -22,8 +22,9 @@ public final class RaftIndex {
     }
 
     /**
-     * Converts an index of a running member. After a restart, JRaft's indexes are behind the store's until there is a
-     * leader, and an operator compares members exactly when there is none.
+     * Converts an index of a running member. The store's applied index is the lower bound, because after a restart
+     * JRaft's indexes are behind it until there is a leader, and operators compare members precisely when there is no
+     * leader.
      */
     public static long reported(long logIndex, StoreReader store) {
         return reported(Math.max(logIndex, store.appliedIndex()), store.publishedRevision());

@@ -56,7 +56,7 @@ public final class RaftStatus {
         return events.term();
     }
 
-    /** Returns the term of the last leadership change if that made this member the leader, otherwise 0. */
+    /** Returns the term of the last leadership change if this member became the leader in that change, otherwise 0. */
     public long leaderTerm() {
         long term = events.term();
         return events.isLeader() ? term : 0;

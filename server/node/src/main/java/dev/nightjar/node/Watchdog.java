@@ -27,8 +27,9 @@ import org.slf4j.LoggerFactory;
  * healthier voters form a majority, it <em>withdraws</em>: it transfers leadership and stays ineligible until either
  * condition ends. Without such a majority no other leader could do better, so nothing changes.
  *
- * <p>A stalled leader still renews leases, which would end if it withdrew and nobody could be elected. An idle voter does
- * not notice that its own disk is stalled too, so the leader first asks the voters to probe their disks.
+ * <p>A stalled leader still renews leases. Renewals would stop if it withdrew and no other member could be elected. An
+ * idle voter does not notice that its own disk is stalled too, so the leader first asks the voters to probe their
+ * disks.
  *
  * <p>{@link #tick} runs on a dedicated thread and never touches the disk or JRaft's locks. The getters are thread-safe.
  */

@@ -118,7 +118,7 @@ public final class Authenticator {
         }
     }
 
-    /** Charges a call's connection to the caller if that is a valid user or authentication is disabled. */
+    /** Charges a call's connection to the caller if the caller is a valid user or authentication is disabled. */
     static void markConnection(RawCall call, AuthView view, @Nullable Caller caller) {
         ConnectionAccount connection = call.memory().connection();
         if (caller != null

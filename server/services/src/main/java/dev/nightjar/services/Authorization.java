@@ -39,9 +39,10 @@ public interface Authorization {
     ApiError check(Check check);
 
     /**
-     * Like {@link #check}, but first waits for the message's one read barrier if this member's state may be too old.
+     * Like {@link #check}, but first waits for a read barrier, at most once per message, if this member's state may be
+     * stale.
      *
-     * @param isWrite whether a denial needs a quorum, without which the call fails like a write
+     * @param isWrite whether a denial must be confirmed by a quorum; without a quorum, the call fails as a write would
      * @param retry runs after the barrier, possibly before this returns
      */
     Verdict authorize(Check check, boolean isWrite, Runnable retry);

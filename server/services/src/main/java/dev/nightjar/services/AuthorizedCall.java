@@ -44,10 +44,10 @@ import org.slf4j.LoggerFactory;
  *   <li>the method's {@link AccessPolicy} requires fresher state.
  * </ul>
  *
- * <p>Calls with a single request are checked when their headers arrive, which rejects unauthenticated callers before their
- * message is assembled. The message of a unary call then waits in the {@link RequestPipeline}. That of a stream waits here,
- * while reading is paused, so a call holds at most one. Bidirectional streams are never rejected here: their handlers report
- * errors per message, as etcd does.
+ * <p>Calls with a single request are checked when their headers arrive, which rejects unauthenticated callers before
+ * their message is assembled. The message of a unary call then waits in the {@link RequestPipeline}. The message of a
+ * stream waits here while reading is paused, so a call holds at most one message. Bidirectional streams are never
+ * rejected here: their handlers report errors per message, as etcd does.
  */
 final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, Authorization {
     private static final Logger LOG = LoggerFactory.getLogger(AuthorizedCall.class);
@@ -112,8 +112,8 @@ final class AuthorizedCall extends ForwardingCall implements RawCall.Listener, A
     }
 
     /**
-     * Wraps the handler of a method. That of a bidirectional stream starts at once and must {@link #check} each message; any
-     * other starts with its request.
+     * Wraps the handler of a method. The handler of a bidirectional stream starts immediately and must {@link #check}
+     * each message. Any other handler starts when its request arrives.
      */
     static RawHandler wrap(Method method, Authenticator authenticator, RetentionLimiter readers, Handler handler) {
         return (call, headers) -> {

@@ -16,8 +16,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Admits the calls of one method to the server's long-lived memory. The first call of a connection admits that too.
- * Immutable; its methods run on the call's event loop.
+ * Admits the calls of one method to the server's long-lived memory. The first call of a connection also admits the
+ * connection. Immutable; its methods run on the call's event loop.
  *
  * @param longLived whether a call may last until its client ends it
  * @param essential whether it is served even if its connection cannot be admitted

@@ -23,8 +23,8 @@ public final class CallTasks {
     private CallTasks() {}
 
     /**
-     * Runs {@code work} on an executor, and passes its result or its exception to the call's event loop. The call stays
-     * charged meanwhile, even if it is cancelled.
+     * Runs {@code work} on an executor, and passes its result or its exception to the call's event loop. The call's
+     * memory stays charged meanwhile, even if it is cancelled.
      *
      * @return false if the executor has rejected the work
      */
@@ -55,7 +55,7 @@ public final class CallTasks {
         }
     }
 
-    /** Keeps a call charged until a callback runs on its event loop. */
+    /** Keeps a call's memory charged until a callback runs on its event loop. */
     static <T extends @Nullable Object> Consumer<T> charged(RawCall call, Consumer<T> callback) {
         RequestReservation request = call.memory().request();
         request.addTasks(1);

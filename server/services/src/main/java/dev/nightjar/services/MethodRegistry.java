@@ -88,7 +88,7 @@ public final class MethodRegistry {
                         handler.apply(call, type.cast(ProtoParser.parseRequest(parser, message.nioBuffer()))));
     }
 
-    /** Gives the calls of a registered unary method another handler if they have a header. */
+    /** Adds a second handler to a registered unary method, for the calls that carry the given header. */
     public <M extends Message> void unaryIfHeader(
             MethodDescriptor<M, ?> method, AccessPolicy policy, String header, BiConsumer<UnaryCall, M> handler) {
         String name = method.getFullMethodName();

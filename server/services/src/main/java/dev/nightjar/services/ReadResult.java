@@ -29,7 +29,10 @@ public sealed interface ReadResult {
      */
     record TooLarge(long bytes) implements ReadResult {}
 
-    /** Encodes a message if the call has reserved memory for it, and otherwise asks for that and some growth. */
+    /**
+     * Encodes a message if the call has reserved memory for it, and otherwise returns {@link TooLarge} with the
+     * message's size plus a margin for growth.
+     */
     static ReadResult of(RawCall call, MessageLite message) {
         int bytes = ProtoEncoding.PREFIX_BYTES + message.getSerializedSize();
         if (!call.memory().isReserved(bytes)) {

@@ -13,7 +13,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A handler's description of a request: what the {@link RequestPipeline} must check, and what happens afterwards. Each
- * property belongs to the stage that its method names, and passes that stage by default. Confined to the call's event loop.
+ * property is checked by the stage that its method's comment names. A request that does not set the property passes
+ * that stage. Confined to the call's event loop.
  *
  * <p>A waiting request is charged with the size of its message, so its callbacks must not retain much more than that.
  */
@@ -21,9 +22,9 @@ public final class Request {
     /** The writes that a read must see. */
     public enum Barrier {
         NONE,
-        /** Those that this cluster has acknowledged. */
+        /** The writes that this cluster has acknowledged. */
         CLUSTER,
-        /** On a standby, also those that its source has acknowledged. */
+        /** On a standby, also the writes that its source has acknowledged. */
         KEYS
     }
 
@@ -68,7 +69,10 @@ public final class Request {
         return new Request(() -> {}, new Command(type, body, onSuccess));
     }
 
-    /** A request with a size may also be a write that is described again later. */
+    /**
+     * A request that has a size but no command counts too, because it may be a write that its handler describes again
+     * later.
+     */
     boolean isWrite() {
         return command != null || bytes > 0;
     }

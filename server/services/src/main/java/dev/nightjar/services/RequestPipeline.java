@@ -52,7 +52,10 @@ public record RequestPipeline(
         Authenticator authenticator,
         RequestSizeLimit sizeLimit,
         RequestObserver observer) {
-    /** The order decides which error a request with several faults gets, and is that of etcd. */
+    /**
+     * The stages run in the order of etcd's checks, because the order decides which error a request with several faults
+     * gets.
+     */
     enum Stage {
         /** Charges a request that holds more heap than its message. */
         REQUEST_MEMORY,
@@ -91,7 +94,7 @@ public record RequestPipeline(
 
     /** Reserves memory for a response whose size is known only while it is read, if that needs no waiting. */
     public static boolean tryReserveNow(UnaryCall call, long bytes) {
-        // Only a small response joins the pool's queue. A larger one is better sent in chunks.
+        // Only a small response is queued for memory from the pool. A larger response is better sent in chunks.
         long minBytes = bytes <= CallAccount.SMALL_BYTES ? bytes : 0;
         return bytes <= CallAccount.EXEMPT_BYTES || call.raw().memory().tryReserve(minBytes, bytes) == bytes;
     }
@@ -171,7 +174,7 @@ public record RequestPipeline(
             }
         }
 
-        /** For resources whose release is not signaled. */
+        /** Retries the stage after a delay, for resources whose release is not signaled. */
         private Verdict retryLater() {
             CallTasks.retryLater(call.raw(), this::retry);
             return Verdict.WAIT;

@@ -10,8 +10,8 @@ import dev.nightjar.wire.memory.CallAccount;
  * The memory that a response needs before it is built.
  *
  * @param queueBytes the expected share of its connection's send queue; 0 for a small response
- * @param minBytes the least of the server's memory that is worth waiting for
- * @param maxBytes the most that is built at once, which is reserved if it is free
+ * @param minBytes the smallest amount of the server's memory that is worth waiting for
+ * @param maxBytes the most bytes that are built at once; this amount is reserved if it is free
  * @param cursorBytes the heap for the addresses that a cursor buffers or sorts, until the client has read them
  */
 public record ResponseSize(long queueBytes, long minBytes, long maxBytes, long cursorBytes) {

@@ -14,7 +14,10 @@ import java.util.Set;
 /** Rejects calls to a standby that has no data yet, and names its source in the error for a write. Thread-safe. */
 public final class StandbyInterceptor {
 
-    /** The source's users have not arrived either, so nothing that could reveal its data later may start. */
+    /**
+     * The methods that are allowed before the standby has data. The source's users have not been copied yet either, so
+     * no call may start that could reveal the source's data later.
+     */
     private static final Set<String> BOOTSTRAP_METHODS = Set.of(
             "etcdserverpb.Auth/Authenticate",
             "etcdserverpb.Cluster/MemberList",

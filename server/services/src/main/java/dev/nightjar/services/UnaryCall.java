@@ -136,7 +136,9 @@ public final class UnaryCall implements RawCall.Listener {
         }
     }
 
-    /** Sets what runs once when the call's account, which has denied memory, is worth asking again. */
+    /**
+     * Sets a callback that runs once when a memory reservation that the call's account has denied should be retried.
+     */
     void onMemoryAvailable(Runnable waiter) {
         memoryWaiter = waiter;
     }

@@ -25,7 +25,10 @@ sealed interface Action {
      */
     record Respond(@Nullable String refusal, Duration pause) implements Action {}
 
-    /** One operation of each task can run at a time, so that a hash delays neither changes nor a revoked permission. */
+    /**
+     * One operation of each task can run at a time, and different tasks run concurrently, so that hashing delays
+     * neither the copying of changes nor the revocation of a permission.
+     */
     enum Task {
         CONTROL,
         CHANGES,
@@ -53,7 +56,10 @@ sealed interface Action {
     /** Waits for the outcome of all earlier commands. */
     record Settle() implements Command {}
 
-    /** Replaces the replicated state. Incomplete, and without effect, if the state is no longer {@code expected}. */
+    /**
+     * Replaces the replicated state. The operation ends as incomplete, and has no effect, if the state is no longer
+     * {@code expected}.
+     */
     record Save(StandbyState expected, StandbyState next) implements Command {}
 
     record Compact(long revision) implements Command {}
@@ -93,8 +99,8 @@ sealed interface Action {
     record Verify(boolean byHash) implements Operation {}
 
     /**
-     * Copies changes from a watch, and ends with a {@link Result.StreamEnd}. It reports {@link StandbyEvent.Streaming} when
-     * it begins to.
+     * Copies changes from a watch, and ends with a {@link Result.StreamEnd}. It reports {@link StandbyEvent.Streaming}
+     * when it begins to copy.
      *
      * @param snapshotTimeout null to watch from the standby's revision. Otherwise the watch starts at the source's revision,
      *     and the changes up to there come from a snapshot.
@@ -110,7 +116,7 @@ sealed interface Action {
         FOLLOWER_ONLY
     }
 
-    /** Incomplete if a lease has ended between its listing and the request for its TTL. */
+    /** The operation ends as incomplete if a lease has ended between its listing and the request for its TTL. */
     record CopyLeases(LeaseScope scope, boolean throttled) implements Operation {}
 
     enum LeaseScope {

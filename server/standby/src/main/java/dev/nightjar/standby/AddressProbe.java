@@ -24,7 +24,10 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
 
-/** Finds out whether anything lives at an address. It needs no credentials, so it also works when they are rejected. */
+/**
+ * Finds out whether any server is running at an address. It needs no credentials, so it also works when they are
+ * rejected.
+ */
 final class AddressProbe {
 
     /** Long enough for a lost packet to be sent again. */
@@ -35,7 +38,10 @@ final class AddressProbe {
 
     private AddressProbe() {}
 
-    /** Returns the address with its outcome. Of several IP addresses, the one with the most signs of life counts. */
+    /**
+     * Returns the address with its outcome. If the host has several IP addresses, the outcome that most strongly
+     * indicates a running server is returned.
+     */
     static SourceAddress probe(SourceAddress address) {
         SourceAddress.Builder result = address.toBuilder();
         try {
@@ -52,7 +58,7 @@ final class AddressProbe {
         return result.build();
     }
 
-    /** A server may close a connection that speaks the wrong protocol, so the other one is tried too. */
+    /** A server may close a connection that speaks the wrong protocol, so both TLS and plain HTTP are tried. */
     private static Outcome probe(InetSocketAddress address, Endpoint endpoint) {
         Outcome first = send(address, endpoint.tls() ? clientHello(endpoint) : HTTP_REQUEST);
         return first != Outcome.CLOSED ? first : send(address, endpoint.tls() ? HTTP_REQUEST : clientHello(endpoint));

@@ -12,13 +12,16 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Proposes the source's revisions. An entry holds whole revisions, and a larger one is staged. Not thread-safe. */
+/**
+ * Proposes the source's revisions. A log entry holds whole revisions. A revision that is too large for one entry is
+ * staged. Not thread-safe.
+ */
 final class ChangeWriter {
 
     /** A revision must fit into one frame of the store, which has 2 GiB. */
     private static final long MAX_REVISION_BYTES = 3L << 29;
 
-    /** More than a stored record adds to an event. */
+    /** An upper bound on the bytes that a stored record needs in addition to its event. */
     private static final int RECORD_OVERHEAD_BYTES = 80;
 
     /** An entry that is not full waits while this many are in flight. */
@@ -32,7 +35,7 @@ final class ChangeWriter {
 
     private long batchBytes;
 
-    /** The events of {@link #revision} that have not been staged, if it may still continue. */
+    /** The events of {@link #revision} that have not been staged, while more events of that revision may follow. */
     private final List<Event> open = new ArrayList<>();
 
     private long revision;
@@ -53,7 +56,10 @@ final class ChangeWriter {
         pipeline = log.new Pipeline(onApplied);
     }
 
-    /** Adds the next event. Ignores one that the standby had at the start, because a watch and a snapshot overlap. */
+    /**
+     * Adds the next event. Ignores an event that the standby already had when this writer was created, because a watch
+     * and a snapshot overlap.
+     */
     void add(Event event) {
         long eventRevision = event.getKv().getModRevision();
         if (eventRevision <= skippedRevision && revision == skippedRevision) {

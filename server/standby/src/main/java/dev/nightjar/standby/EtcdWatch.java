@@ -28,9 +28,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A watch of all keys of an etcd. It never applies backpressure, because a watcher that falls behind slows etcd down (see
- * {@link SourceCosts}). A thread reads the responses into a queue, and cancels the watch when it cannot. Thread-safe, except
- * that one thread copies and closes.
+ * A watch of all keys of an etcd. It never applies backpressure, because a watcher that falls behind slows etcd down
+ * (see {@link SourceCosts}). A thread reads the responses into a queue, and cancels the watch when it cannot keep
+ * reading. Thread-safe, except that one thread copies and closes.
  */
 final class EtcdWatch implements AutoCloseable {
 
@@ -39,7 +39,10 @@ final class EtcdWatch implements AutoCloseable {
     private static final long MAX_HEAP_BYTES = 4 << 20;
     private static final long MAX_FILE_BYTES = 4L << 30;
 
-    /** If the process was suspended for longer, etcd may hold a backlog, which reading on would make it send. */
+    /**
+     * If the process was suspended for longer, the watch is canceled: etcd may hold a backlog, and would send it if
+     * reading continued.
+     */
     private static final Duration MAX_PAUSE = Duration.ofSeconds(2);
 
     private final Responses responses;
@@ -114,7 +117,9 @@ final class EtcdWatch implements AutoCloseable {
         }
     }
 
-    /** Returns the revision of a response's last event, or 0 if it has none. Throws if it cancels the watch. */
+    /**
+     * Returns the revision of a response's last event, or 0 if it has none. Throws if the response cancels the watch.
+     */
     private static long lastRevisionOf(byte[] message) throws IOException {
         CodedInputStream input = CodedInputStream.newInstance(message);
         int lastEvent = -1;

@@ -24,9 +24,9 @@ import java.util.regex.Pattern;
 /**
  * Stops the source's writes with a {@code CORRUPT} alarm. Stateless.
  *
- * <p>The alarm's member ID identifies one attempt to promote, and is logged before the alarm is raised. It is lifted only
- * when the log shows that this attempt has failed. A deposed leader therefore cannot lift the fence of its successor, and
- * the successor lifts one that arrives late.
+ * <p>The alarm's member ID identifies one attempt to promote, and is written to the Raft log before the alarm is
+ * raised. The fence is lifted only when the log shows that this attempt has failed. A deposed leader therefore cannot
+ * lift the fence of its successor, and the successor lifts a fence that arrives late.
  */
 final class Fence {
 
@@ -39,7 +39,7 @@ final class Fence {
         return random.nextLong(1L << 61, 1L << 62);
     }
 
-    /** Adds the ID of the next fence to a state. That is {@code firstId} if it has none yet. */
+    /** Adds the ID of the next fence to a state. The ID is {@code firstId} if the state has no fence yet. */
     static StandbyState.Builder allocate(StandbyState.Builder state, long firstId) {
         if (state.getLastFence() == 0) {
             state.setFirstFence(firstId);
@@ -94,7 +94,8 @@ final class Fence {
     static void raise(SourceMember member, long id) {
         change(member, AlarmRequest.AlarmAction.ACTIVATE, id);
         if (!holds(member, id)) {
-            // etcd 3.5 blocks writes only when the first alarm is raised, and forgets that after a NOSPACE alarm.
+            // etcd 3.5 blocks writes only when the first alarm is raised, and stops blocking them after a NOSPACE
+            // alarm.
             List<Long> ineffective = alarms(member);
             ineffective.forEach(each -> change(member, AlarmRequest.AlarmAction.DEACTIVATE, each));
             ineffective.forEach(each -> change(member, AlarmRequest.AlarmAction.ACTIVATE, each));

@@ -21,7 +21,10 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.LongStream;
 
-/** Copies the source's leases. Events reveal only the IDs of those with keys, so the rest is polled. Not thread-safe. */
+/**
+ * Copies the source's leases. Watch events reveal only the IDs of leases that have keys, so the TTLs and the other
+ * leases are polled. Not thread-safe.
+ */
 final class LeaseSync {
 
     private static final int CALLS_IN_FLIGHT = 64;
@@ -85,7 +88,7 @@ final class LeaseSync {
         return lease == null || lease.hasUnknownTtl() ? 0 : lease.ttlSeconds();
     }
 
-    /** A lease with keys stays until their deletion has arrived. */
+    /** A lease that has keys is kept until the deletion of those keys has arrived from the source. */
     private void remove(long id, LeaseUpdate.Builder update) {
         Lease lease = lessor.find(id);
         if (lease != null && lease.keys().isEmpty()) {

@@ -25,14 +25,17 @@ public interface LocalCluster {
     /** Returns this member's term if it is the leader and has applied all entries of earlier terms, otherwise 0. */
     long leaderTerm();
 
-    /** Appends a command in that term or not at all, after those of earlier calls. Completes once it is published. */
+    /**
+     * Appends a command in the given term or not at all, after the commands of earlier calls. The future completes once
+     * the command is published.
+     */
     CompletableFuture<Result> propose(long term, CommandType type, byte[] body);
 
     /** Returns why the cluster cannot take more data now, or null. */
     @Nullable
     String checkCapacity();
 
-    /** Returns why it cannot hold a snapshot with so many bytes of keys and values, or null. */
+    /** Returns why the cluster cannot hold a snapshot with this many bytes of keys and values, or null if it can. */
     @Nullable
     String checkCapacity(long bytes, StateSize state);
 

@@ -67,7 +67,7 @@ final class OperationRunner implements AutoCloseable {
     private volatile @Nullable Connection connection;
     private volatile @Nullable EtcdWatch watch;
 
-    /** The connected member, and what keeps state about it. */
+    /** The connected member of the source, and the helpers whose state is tied to this connection. */
     private record Connection(
             Source source, SourceMember member, boolean etcd, Verifier verifier, LeaseSync leases, UserSync users) {}
 
@@ -167,7 +167,10 @@ final class OperationRunner implements AutoCloseable {
         return Done.COMPLETE;
     }
 
-    /** After a promotion, the logged revision of the source is that of the reported conflict. */
+    /**
+     * Adds the last contact with the source, but only before a promotion. Afterwards, the logged source revision
+     * belongs to the reported conflict and must not be overwritten.
+     */
     private StandbyState.Builder withContact(StandbyState state) {
         StandbyState.Builder next = state.toBuilder();
         if (log.registries().standby().isReadOnly()) {
@@ -313,7 +316,10 @@ final class OperationRunner implements AutoCloseable {
         return equal ? Verdict.EQUAL : Verdict.UNKNOWN;
     }
 
-    /** A hash or a snapshot would delay the changes from the connected member, which may also have become the leader. */
+    /**
+     * Prefers another follower for a hash or a snapshot, which would delay the changes from the connected member. The
+     * connected member may also have become the leader.
+     */
     private static SourceMember connectToFollower(Connection current) {
         return current.source.connect(current.member.clusterId(), current.member.memberId());
     }
@@ -337,7 +343,7 @@ final class OperationRunner implements AutoCloseable {
                 && current.member.revision() - log.revision() > SourceCosts.MAX_BACKLOG_REVISIONS) {
             return StreamEnd.BEHIND; // this process has stalled since the decision
         }
-        // Opened before the snapshot is taken, so that it covers everything after that.
+        // The watch is opened before the snapshot is taken, so that it covers all later changes.
         try (EtcdWatch opened = current.etcd
                 ? new EtcdWatch(current.member, snapshotTimeout == null ? log.revision() + 1 : 0, cluster.directory())
                 : null) {

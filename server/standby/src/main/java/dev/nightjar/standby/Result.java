@@ -36,7 +36,7 @@ sealed interface Result {
      * @param fileBytes the size of a snapshot
      * @param usedBytes the size of the keys and their history
      * @param fences the member IDs of the {@code CORRUPT} alarms
-     * @param acceptsWrites false unless that was tested
+     * @param acceptsWrites whether a test has shown that the source accepts writes; false if no test was made
      */
     record SourceStatus(
             long revision,

@@ -49,14 +49,16 @@ final class Snapshots {
     /** Returns the users with their passwords, which only a snapshot reveals. */
     AuthSnapshot readAuth(SourceMember member, StandbyLog log, Duration timeout) {
         AuthSnapshot auth = download(member, log, timeout, (snapshot, _) -> snapshot.auth());
-        // These downloads have an interval of their own, so only one that fails or is killed counts.
+        // Password downloads have their own interval, so they count towards the backoff only if they fail or are
+        // killed.
         log.update(state -> state.setDownloads(Math.max(0, state.getDownloads() - 1)));
         return auth;
     }
 
     /**
-     * Checks that the source continues the standby's data, and brings that up to date: revision by revision if the source
-     * still has them, and otherwise by replacing it. No other changes may be in flight.
+     * Checks that the source's snapshot is a later state of the standby's data, and brings the standby up to date. The
+     * missing revisions are copied if the source still has them; otherwise the snapshot replaces the standby's data. No
+     * other changes may be in flight.
      *
      * @return false if the standby has run out of space
      */

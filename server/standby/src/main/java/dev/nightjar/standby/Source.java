@@ -54,7 +54,10 @@ final class Source implements AutoCloseable {
     private final NettyConnector connector;
     private final Set<MemberConnection> connections = ConcurrentHashMap.newKeySet();
 
-    /** The last failure of each URL. Among several IP addresses, one that may belong to the source is preferred. */
+    /**
+     * The last failure of each URL. If a URL resolves to several IP addresses, the failure of an address that may
+     * belong to the source is preferred.
+     */
     private final Map<String, Candidate> failures = new ConcurrentHashMap<>();
 
     /** The outcome for one address. The member is null if there is no connection, and usable if there is no error. */
@@ -115,12 +118,13 @@ final class Source implements AutoCloseable {
         return connect(clusterId, 0);
     }
 
-    /** Like {@link #connect(long)}, but prefers another follower than the one with this ID. */
+    /** Like {@link #connect(long)}, but prefers a follower other than {@code busyMemberId}. */
     SourceMember connect(long clusterId, long busyMemberId) {
         try {
             return connect(endpoints, clusterId, busyMemberId);
         } catch (StandbyException e) {
-            // A fence fails the health checks of a load balancer, which then has no member through which to lift it.
+            // A fenced source fails the health checks of a load balancer, so lifting the fence may require the members'
+            // own URLs.
             try {
                 return connect(mayBeFenced ? memberUrls : List.of(), clusterId, busyMemberId);
             } catch (StandbyException _) {

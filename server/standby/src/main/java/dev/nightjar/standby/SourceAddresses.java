@@ -15,7 +15,7 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** Lists where the source may be reached, and weighs what those addresses did when they were tried. Stateless. */
+/** Lists where the source may be reached, and interprets the results of probing those addresses. Stateless. */
 final class SourceAddresses {
 
     private static final Pattern LOCAL = Pattern.compile("^https?://(localhost|127\\.[\\d.]+|0\\.0\\.0\\.0|\\[::1?]):");
@@ -71,7 +71,10 @@ final class SourceAddresses {
                 .toList();
     }
 
-    /** A peer URL does not reveal its cluster, but belongs to a third one that has taken the client URL on the same host. */
+    /**
+     * Returns whether another cluster has taken over a member's client URL on the same host as its peer URL. The peer
+     * URL, which does not reveal its cluster, is then assumed to belong to that other cluster too.
+     */
     private static boolean replaces(SourceAddress client, SourceAddress peer) {
         return client.getOutcome() == Outcome.OTHER_CLUSTER
                 && client.getMember().equals(peer.getMember())
@@ -83,9 +86,9 @@ final class SourceAddresses {
     }
 
     /**
-     * Returns the URLs that keep the source from counting as stopped. Only a refusal shows that no process listens at a
-     * client URL, because clients elsewhere may reach what the standby cannot. Peer URLs are often behind a firewall, so
-     * they count only with a sign of life.
+     * Returns the URLs that keep the source from counting as stopped. Only a refused connection shows that no process
+     * listens at a client URL, because clients elsewhere may reach what the standby cannot. Peer URLs are often behind
+     * a firewall, so they are returned only if they respond or accept connections.
      */
     static List<String> notStopped(List<SourceAddress> tried) {
         List<SourceAddress> alive = signsOfLife(tried);
@@ -101,7 +104,7 @@ final class SourceAddresses {
         return tried.stream().anyMatch(address -> !address.getPeer() && RESPONSES.contains(address.getOutcome()));
     }
 
-    /** Describes signs of life for an operator. */
+    /** Describes the addresses that respond or accept connections, for an operator. */
     static String describe(List<SourceAddress> alive) {
         return alive.stream()
                 .map(address -> address.getUrl()

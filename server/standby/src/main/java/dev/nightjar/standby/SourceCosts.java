@@ -30,7 +30,10 @@ final class SourceCosts {
     /** The source's size is logged when it has changed by this much. */
     static final long BASELINE_STEP_BYTES = 1 << 20;
 
-    /** So few requests of etcd's maximum size are not much more than {@link #MAX_BACKLOG_BYTES}. */
+    /**
+     * A backlog of this many revisions is always small: even requests of etcd's maximum size add up to little more than
+     * {@link #MAX_BACKLOG_BYTES}.
+     */
     private static final long FEW_REVISIONS = 8;
 
     private static final long FAST_BYTES_PER_MILLI = 100_000;
@@ -57,7 +60,8 @@ final class SourceCosts {
     /** Returns whether etcd can send the changes after a revision to a watcher without delaying its other clients. */
     static boolean isBacklogSmall(SourceStatus source, long revision, Baseline baseline) {
         long revisions = source.revision() - revision;
-        // A compaction frees an unknown amount, which hides the growth. It may have been in progress at the baseline.
+        // A compaction frees an unknown amount, which hides the growth. A compaction may also have been in progress
+        // when the baseline was taken.
         long growth = source.usedBytes() - baseline.usedBytes;
         boolean known =
                 source.compactedRevision() <= Math.max(0, baseline.compactedRevision) && growth > -BASELINE_STEP_BYTES;
@@ -65,7 +69,7 @@ final class SourceCosts {
         return revisions <= FEW_REVISIONS || (revisions <= MAX_BACKLOG_REVISIONS && bytes <= MAX_BACKLOG_BYTES);
     }
 
-    /** Returns the pause before the next snapshot, after so many recent ones. */
+    /** Returns the delay before the next snapshot download, given the number of recent downloads. */
     static long downloadDelayMillis(SourceStatus source, int downloads) {
         long first = Math.max(MIN_DOWNLOAD_DELAY_MILLIS, source.fileBytes() / FAST_BYTES_PER_MILLI);
         return downloads == 0 ? 0 : backoff(first, downloads, MAX_DOWNLOAD_DELAY_MILLIS);

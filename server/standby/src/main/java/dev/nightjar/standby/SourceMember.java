@@ -56,10 +56,13 @@ final class SourceMember implements AutoCloseable {
     /** For calls that take longer with more data. Keep-alive pings end them earlier if the member is dead. */
     private static final Duration LONG_TIMEOUT = Duration.ofMinutes(10);
 
-    /** A larger revision is taken from a snapshot. Watches ask for no fragments, which etcd builds in quadratic time. */
+    /**
+     * A revision that exceeds this size is copied from a snapshot instead. Watches do not request fragmented responses,
+     * because etcd builds them in quadratic time.
+     */
     private static final int MAX_WATCH_RESPONSE_BYTES = 16 << 20;
 
-    /** The smallest key. As the end of a range, it means that there is none. */
+    /** The smallest key. As the end of a range, it means that the range has no upper bound. */
     static final ByteString ZERO = ByteString.copyFrom(new byte[1]);
 
     private final MemberConnection connection;
@@ -80,7 +83,9 @@ final class SourceMember implements AutoCloseable {
         slowRpc = new Rpc(() -> connection, threads, LONG_TIMEOUT);
     }
 
-    /** Checks that the member has a quorum and belongs to a cluster, unless its ID is 0. */
+    /**
+     * Checks that the member has a quorum and, unless {@code expectedClusterId} is 0, that it belongs to that cluster.
+     */
     void identify(long expectedClusterId) {
         clusterId = expectedClusterId;
         StatusResponse status = status();
@@ -105,7 +110,7 @@ final class SourceMember implements AutoCloseable {
         }
     }
 
-    /** Returns whose the last response was; {@code RESPONDED} if it was the source's, or did not say. */
+    /** Returns which cluster sent the last response; {@code RESPONDED} if it was the source or is not known. */
     Outcome identity() {
         long id = respondingClusterId;
         return id == ownClusterId
@@ -142,8 +147,8 @@ final class SourceMember implements AutoCloseable {
     }
 
     /**
-     * Throws if the source has started a new Raft log since a recorded position, as every restore does. etcd takes an entry
-     * for each revision, so further writes do not hide that.
+     * Throws if the source has started a new Raft log since a recorded position, as every restore does. etcd uses at
+     * least one log entry for each revision, so further writes do not hide the restore.
      */
     void requireSameLog(StandbyState state) {
         long revisions = isEtcd() ? revision() - state.getSourceIndexRevision() : 0;
@@ -178,7 +183,7 @@ final class SourceMember implements AutoCloseable {
     }
 
     /**
-     * Reads everything that the standby watches. No call depends on the size of the store.
+     * Reads the parts of the source's status that the standby monitors. No call depends on the size of the store.
      *
      * @param knownCompacted a revision that is known to be compacted, or -1
      * @param fence the ID with which to test whether the source accepts writes; 0 for no test
@@ -206,7 +211,10 @@ final class SourceMember implements AutoCloseable {
         return header.getRevision();
     }
 
-    /** Like {@link #revision()}, for a source that must have reached a revision before this call. */
+    /**
+     * Like {@link #revision()}, but throws if the source's revision is below {@code known}, which it had reached before
+     * this call.
+     */
     long revisionFrom(long known) {
         long revision = revision();
         if (revision < known) {
@@ -220,8 +228,9 @@ final class SourceMember implements AutoCloseable {
     }
 
     /**
-     * Returns the member's compacted revision, or {@code known} if it is not above that. Only a watch reports it, and one
-     * that is not compacted would read the history, so a range goes first.
+     * Returns the member's compacted revision, or {@code known} if the member has not compacted beyond it. Only a watch
+     * reports the compacted revision, but a watch from an uncompacted revision would read the history. A range request
+     * therefore checks first whether the revision is compacted.
      */
     long compactedRevision(long known) {
         long oldest = Math.max(1, known);
@@ -258,7 +267,7 @@ final class SourceMember implements AutoCloseable {
                 .withMaxResponseBytes(MAX_WATCH_RESPONSE_BYTES)));
     }
 
-    /** Subscribes to all changes of a Nightjar after a revision, with times and authors. */
+    /** Subscribes to all changes of a Nightjar source after a revision, with times and authors. */
     Responses subscribeAfter(long revision) {
         var request = SubscribeRequest.newBuilder()
                 .addRanges(

@@ -11,12 +11,12 @@ import java.util.Queue;
 /** What the leader has heard of the source's revision, from which it derives the lag. Thread-safe. */
 final class SourceProgress {
 
-    /** Later samples are dropped, which only understates a lag of many minutes for a while. */
+    /** Further samples are dropped. The only effect is that a lag of many minutes is temporarily understated. */
     private static final int MAX_SAMPLES = 1024;
 
     private record Sample(long revision, long millis) {}
 
-    /** The samples that the standby had not reached at the last look, oldest first. */
+    /** The samples whose revision the standby had not reached when the last sample was recorded, oldest first. */
     private final Queue<Sample> ahead = new ArrayDeque<>();
 
     private Sample last = new Sample(0, 0);
@@ -29,7 +29,7 @@ final class SourceProgress {
         }
     }
 
-    /** Adds the last contact to a status, unless that has a later one. */
+    /** Adds the last contact with the source to a status, unless the status already has a later contact. */
     synchronized void addContact(StandbyStatus.Builder status) {
         if (last.millis > status.getContactTimeMs()) {
             status.setSourceRevision(last.revision).setContactTimeMs(last.millis);

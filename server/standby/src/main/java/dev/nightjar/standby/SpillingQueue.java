@@ -16,7 +16,7 @@ import java.util.ArrayDeque;
 import java.util.Queue;
 import org.jspecify.annotations.Nullable;
 
-/** A queue of messages that continues in a temporary file when its share of the heap is full. Thread-safe. */
+/** A queue of messages that spills to a temporary file when its share of the heap is full. Thread-safe. */
 final class SpillingQueue implements AutoCloseable {
 
     /** The file may take this fraction (1/n) of the free disk space. */

@@ -52,7 +52,7 @@ public final class Standby implements AutoCloseable {
     /** Null unless this member leads. */
     private volatile @Nullable Leadership leadership;
 
-    /** An operator's request, whose result is the pause of writes. */
+    /** An operator's request. Its result is the duration for which writes were paused. */
     private record PendingRequest(Request request, CompletableFuture<Duration> result) {}
 
     private record Leadership(StandbyPolicy policy, OperationRunner runner) {}
@@ -139,7 +139,10 @@ public final class Standby implements AutoCloseable {
         }
     }
 
-    /** On the leader, promotes the standby. Completes with the pause of writes, or fails with a {@link StandbyException}. */
+    /**
+     * On the leader, promotes the standby. Completes with the duration for which writes were paused, or fails with a
+     * {@link StandbyException}.
+     */
     public CompletableFuture<Duration> promote(boolean force) {
         return submit(force ? Request.FORCE : Request.PROMOTE);
     }
@@ -198,7 +201,7 @@ public final class Standby implements AutoCloseable {
         return new StandbyLog(cluster, term == 0 ? -1 : term, () -> closed);
     }
 
-    /** Returns whether nothing is left to do, ever. */
+    /** Returns whether the standby's work has ended permanently: it is detached from the source and holds no leases. */
     private boolean isFinished() {
         return registry.state().getStatus().getState() == State.DETACHED
                 && cluster.registries().lessor().heldCount() == 0;

@@ -19,11 +19,11 @@ public final class StandbyException extends RuntimeException {
 
     /** What to do about a failure. */
     public enum Kind {
-        /** It may be gone at the next attempt. A command that was proposed may still take effect. */
+        /** The next attempt may succeed. A command that was proposed may still take effect. */
         TRANSIENT,
-        /** It lasts until something else changes. */
+        /** The failure persists until something else changes, so an immediate retry is pointless. */
         REFUSED,
-        /** The source does not continue the standby's data, so following must stop for good. */
+        /** The source's history has diverged from the standby's data, so following must stop permanently. */
         DIVERGED
     }
 
@@ -55,7 +55,7 @@ public final class StandbyException extends RuntimeException {
         return diverged("its revision has gone back from " + from + " to " + to);
     }
 
-    /** Classifies any failure. One that is not expected counts as refused. */
+    /** Classifies any failure. An unexpected failure counts as {@code REFUSED}. */
     public static StandbyException of(Throwable failure) {
         return switch (failure) {
             case StandbyException known -> known;

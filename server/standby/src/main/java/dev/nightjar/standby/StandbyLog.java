@@ -104,7 +104,10 @@ final class StandbyLog {
         }
     }
 
-    /** Waits for a condition that commands bring about, for as long as {@code check} does not throw. */
+    /**
+     * Waits for a condition that becomes true when commands are applied. Calls {@code check} periodically, which can
+     * end the wait by throwing.
+     */
     void await(BooleanSupplier condition, Runnable check) {
         while (!condition.getAsBoolean()) {
             check.run();
@@ -121,7 +124,7 @@ final class StandbyLog {
         }
     }
 
-    /** Waits for a time, for as long as this member leads. */
+    /** Waits for the given time, and throws if this member stops leading in the meantime. */
     void pause(Duration time) {
         long startNanos = System.nanoTime();
         await(() -> System.nanoTime() - startNanos >= time.toNanos(), this::requireLeading);

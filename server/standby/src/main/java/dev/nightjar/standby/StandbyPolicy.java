@@ -64,7 +64,10 @@ final class StandbyPolicy implements Cloneable {
     private static final long MINUTE = 60 * SECOND;
     private static final long HOUR = 60 * MINUTE;
 
-    /** An interruption counts as the loss of the source after this long, which allows for an election there. */
+    /**
+     * The source counts as lost after an interruption of this length, which is long enough for an election at the
+     * source.
+     */
     private static final long LOST_AFTER = 3 * SECOND;
 
     /** For how long polls may fail before another member is tried. */
@@ -73,13 +76,16 @@ final class StandbyPolicy implements Cloneable {
     /** For how long the other tasks may fail while polls succeed. */
     private static final long TASK_TIMEOUT = 15 * SECOND;
 
-    /** Backoffs start again after this long without a failure. */
+    /** Backoffs are reset after this long without a failure. */
     private static final long STABLE_AFTER = 10 * SECOND;
 
     /** A cluster that has taken over restores its fence within this time. */
     private static final long FENCE_RESTORED_WITHIN = 5 * SECOND;
 
-    /** The source counts as stopped after so many attempts, a second apart. One that is only restarted is back sooner. */
+    /**
+     * The source counts as stopped after this many refused connection attempts, a second apart. A source that is only
+     * being restarted is back sooner.
+     */
     private static final int STOPPED_AFTER_ATTEMPTS = 11;
 
     private static final long NEVER = Long.MAX_VALUE;
@@ -98,7 +104,7 @@ final class StandbyPolicy implements Cloneable {
     private enum Connection {
         NONE,
         OPEN,
-        /** Waits for the operations that have used it. */
+        /** Waiting for the operations that use the connection to end. */
         CLOSING
     }
 
@@ -179,7 +185,10 @@ final class StandbyPolicy implements Cloneable {
     private int refusals;
     private @Nullable StandbyException failure;
 
-    /** Whether a successful poll shows that {@link #failure} is over. Otherwise only a stream of changes does. */
+    /**
+     * Whether a successful poll shows that {@link #failure} is over. If false, the failure is cleared only when changes
+     * are streaming again.
+     */
     private boolean failureEndsWithPoll;
 
     // What is known about the source.
@@ -197,7 +206,7 @@ final class StandbyPolicy implements Cloneable {
     /** The last attempt to connect, if it has failed. */
     private @Nullable List<SourceAddress> addresses;
 
-    /** When the last operation began that has shown whether the source is alive. */
+    /** The start time of the last operation that showed whether the source is alive. */
     private long triedAt = -1;
 
     // Copying.
@@ -280,7 +289,10 @@ final class StandbyPolicy implements Cloneable {
         }
     }
 
-    /** This is not logged as an error, because the source is not lost, and streams that require a leader may stay open. */
+    /**
+     * Describes why the standby is not streaming yet. The text is not stored as an error in the replicated state,
+     * because the source is not lost, and streams that require a leader may stay open.
+     */
     private String describeLag(SourceStatus current) {
         String cause = causeOfSnapshot(current);
         if (cause == null) {
@@ -329,7 +341,7 @@ final class StandbyPolicy implements Cloneable {
     // ---- Events
 
     private void record(StandbyEvent event) {
-        // A member that hashes fails other calls, however healthy it is.
+        // While a member computes a hash, other calls to it fail even if it is healthy.
         if (running.values().stream().map(Running::operation).anyMatch(StandbyPolicy::isHash)) {
             workedAt = now();
             failingSince.clear();
@@ -400,7 +412,10 @@ final class StandbyPolicy implements Cloneable {
         }
     }
 
-    /** What costs the source more with more data takes a small share of its time, whether or not it has succeeded. */
+    /**
+     * Schedules the next run of an operation, whether or not it has succeeded. If its cost grows with the data, the
+     * delay is a multiple of its duration, so that it takes only a small share of the source's time.
+     */
     private void reschedule(Operation operation, long duration) {
         if (isHash(operation)) {
             schedule(Timer.HASH, Math.clamp(300 * duration, MINUTE, HOUR));
@@ -636,7 +651,7 @@ final class StandbyPolicy implements Cloneable {
         }
     }
 
-    /** Starts an operation unless its task is busy, and returns whether it has. */
+    /** Starts an operation unless its task is busy, and returns whether it was started. */
     private boolean tryStart(Operation operation) {
         if (running.putIfAbsent(operation.task(), new Running(operation, now())) != null) {
             return false;
@@ -678,7 +693,7 @@ final class StandbyPolicy implements Cloneable {
                 : needed;
     }
 
-    /** Starts a state with what is logged in every stage. */
+    /** Returns a builder for the next state, with the fields that are updated both before and after a promotion. */
     private StandbyState.Builder nextState() {
         StandbyState.Builder next = local.logged().toBuilder();
         if (!endpoints.isEmpty() && state() != State.DETACHED) {
@@ -722,7 +737,7 @@ final class StandbyPolicy implements Cloneable {
         if (source != null && next.getDownloads() > 0) {
             long delay = SourceCosts.downloadDelayMillis(source, next.getDownloads());
             boolean rested = streaming && now() - downloadedAt >= Math.max(delay, STABLE_AFTER);
-            // A count beyond the longest delay would only take longer to decay.
+            // Cap the count once the delay is at its maximum; a higher count would only take longer to decay.
             if (rested || delay == SourceCosts.downloadDelayMillis(source, next.getDownloads() - 1)) {
                 next.setDownloads(next.getDownloads() - 1);
                 downloadedAt = rested ? now() : downloadedAt;
@@ -731,7 +746,10 @@ final class StandbyPolicy implements Cloneable {
         return next.build();
     }
 
-    /** Records where the source was at a revision that the standby has, unless that is close to the last record. */
+    /**
+     * Records the source's Raft index and size at a revision that the standby has, unless they are close to the last
+     * recorded values.
+     */
     private void addPosition(StandbyState.Builder next) {
         SourceStatus at = delivered;
         if (at != null
@@ -753,7 +771,7 @@ final class StandbyPolicy implements Cloneable {
             return new LiftFence(failed.getFirst());
         }
         long compacted = current.compactedRevision();
-        // A full standby does not follow, but needs the space that a compaction frees.
+        // A standby that is out of space does not follow, but it still compacts, because it needs the freed space.
         return isCopying()
                         && (streaming || (local.shortage() != null && !running.containsKey(Task.CHANGES)))
                         && compacted > Math.max(0, local.compactedRevision())
@@ -818,7 +836,10 @@ final class StandbyPolicy implements Cloneable {
         }
     }
 
-    /** The API does not tell whether a change of users was one of a password. */
+    /**
+     * Any change of the auth revision requires a copy of the passwords, because the API does not tell whether a
+     * password was changed.
+     */
     private boolean needsPasswords() {
         return authRevision >= 0 && authRevision != local.logged().getPasswordRevision();
     }
@@ -942,7 +963,7 @@ final class StandbyPolicy implements Cloneable {
         }
     }
 
-    /** Returns null if the step needs the source's status, and that is not known now. */
+    /** Returns null if the step needs the source's status, which is currently unknown. */
     private @Nullable Operation operationOf(Step step) {
         return switch (step) {
             case CATCH_UP, CATCH_UP_AGAIN, DRAIN, CHECK_OTHER_STANDBY -> new Poll(false);
@@ -1052,7 +1073,7 @@ final class StandbyPolicy implements Cloneable {
         }
     }
 
-    /** Responds when the failure is in the log, and the fence has been lifted or cannot be. */
+    /** Responds when the failure is in the log, and the fence has been lifted or the source is unreachable. */
     private void respondOnceUndone(String reason) {
         boolean logged =
                 state() != State.PROMOTING && !status().getForced() && (divergence == null || state() == State.HALTED);
@@ -1105,7 +1126,8 @@ final class StandbyPolicy implements Cloneable {
         if (source != null && source.revision() < lastSharedRevision()) {
             next.setLowerSourceRevision(source.revision());
         }
-        // A source that was lost before it could be fenced may come back, so it is watched until the flag is removed.
+        // A source that was lost before it could be fenced may come back, so it is monitored until --standby-of is
+        // removed.
         boolean stopped = status.getFenced()
                 ? declaredStopped || refusedAttempts >= STOPPED_AFTER_ATTEMPTS
                 : endpoints.isEmpty() && local.heldLeases() == 0;
@@ -1119,7 +1141,10 @@ final class StandbyPolicy implements Cloneable {
         return next.build();
     }
 
-    /** A running source renews its leases even if it is fenced, so their holders would keep locks that have expired here. */
+    /**
+     * Leases are held until the source is stopped or lost. A running source renews its leases even if it is fenced, so
+     * their holders would otherwise keep locks that have expired here.
+     */
     private boolean mustReleaseLeases() {
         boolean lost = state() == State.PROMOTED
                 && !status().getFenced()
@@ -1128,7 +1153,7 @@ final class StandbyPolicy implements Cloneable {
         return local.heldLeases() > 0 && (lost || state() == State.DETACHED);
     }
 
-    /** Keeps the source fenced, and reports what it has written nonetheless. */
+    /** Keeps the source fenced, and reports any writes that it has accepted since the promotion. */
     private @Nullable Operation guard(SourceStatus current) {
         if (current.acceptsWrites()) {
             return new RaiseFence(local.logged().getLastFence());
@@ -1145,7 +1170,10 @@ final class StandbyPolicy implements Cloneable {
         return null;
     }
 
-    /** Returns the revision after which the source's writes conflict. A restored or emptied source makes them earlier. */
+    /**
+     * Returns the revision after which the source's writes conflict. It is below the revision of the promotion if the
+     * source has since gone back to an earlier revision, because it was restored or emptied.
+     */
     private long lastSharedRevision() {
         long lower = local.logged().getLowerSourceRevision();
         return lower > 0 ? lower : status().getPromotedRevision();

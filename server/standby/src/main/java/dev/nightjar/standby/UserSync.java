@@ -65,7 +65,7 @@ final class UserSync {
             }
             throw e;
         }
-        // Changes during the reads have raised the revision, and are copied by the next call.
+        // Changes during the reads have incremented the auth revision, and are copied by the next call.
         commit(users);
         enabled = status.getEnabled();
         revision = status.getAuthRevision();
@@ -103,7 +103,10 @@ final class UserSync {
         return users.stream().collect(Collectors.toMap(User::getName, user -> user));
     }
 
-    /** Returns the source's auth revision at the last {@link #copyPermissions}, or a higher one if that was incomplete. */
+    /**
+     * Returns the source's auth revision at the last {@link #copyPermissions}, or {@link Long#MAX_VALUE} if that copy
+     * was incomplete.
+     */
     long revision() {
         return revision;
     }

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 /** Checks that a member of the source has the standby's data, at the standby's newest revision. Thread-safe. */
 final class Verifier {
 
-    /** Of the last revisions, this many changes are compared when a hash would cost too much. */
+    /** When a hash would cost too much, about this many of the most recent changes are compared instead. */
     private static final int SAMPLED_CHANGES = 16;
 
     private final LocalCluster cluster;
@@ -57,7 +57,8 @@ final class Verifier {
         long compacted = member.compactedRevision(log.store().compactedRevision());
         long oldest = Math.max(Math.max(1, compacted), revision - SAMPLED_CHANGES + 1);
         boolean hasPut = false;
-        // The newest revision has the first say, because only it is sure to differ if any does.
+        // Start with the newest revision, because it is the only one that is certain to differ if the histories have
+        // diverged.
         for (long next = revision, sampled = 0; next >= oldest && (!hasPut || sampled < SAMPLED_CHANGES); next--) {
             List<byte[]> keys = new ArrayList<>();
             var _ = log.store()
@@ -121,7 +122,7 @@ final class Verifier {
         return true;
     }
 
-    /** While no key exists, etcd's hash also covers what it has compacted and not yet removed. */
+    /** While no key exists, etcd's hash also covers the compacted revisions that etcd has not yet removed. */
     private boolean isRemovingLastKeys(SourceMember member, KvHash own) {
         byte[] all = SourceMember.ZERO.toByteArray();
         if (own.compactedRevision() <= 0

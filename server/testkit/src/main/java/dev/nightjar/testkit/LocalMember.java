@@ -281,7 +281,7 @@ public final class LocalMember {
         removed = false;
         try {
             Bootstrap bootstrap = Bootstrapper.resolve(config);
-            // Without a time all members get the same term, so that none causes a second election.
+            // With a time of 0, all members get the same term, so that none of them causes a second election.
             var _ = new MemberInitializer(dataDirectory(), null, bootstrap.identity(), bootstrap.members())
                     .restore(StoreRestore.empty(), StartingPoint.ofRestore(afterRevision, 0));
         } catch (BootstrapException | IOException | UnusableFilesException e) {

@@ -125,7 +125,9 @@ final class BacklogSender {
         return !awaitingReader.isEmpty() && reads.hasCapacity();
     }
 
-    /** Asks the stream again, because it may have filled up or closed while it waited. */
+    /**
+     * Checks again what the stream needs next, because it may have filled up or closed while it waited for a reader.
+     */
     private void startRead(StreamState stream) {
         stream.setRead(Read.NONE);
         switch (stream.next()) {
@@ -203,7 +205,8 @@ final class BacklogSender {
         }
     }
 
-    // ---- Chunked responses: all events of a revision belong in one response, and it can delete millions of keys
+    // ---- Chunked responses: all events of a revision belong in one response, and one revision can delete millions of
+    // keys
 
     private void beginOversized(Watcher watcher) {
         if (watcher.state() == WatcherState.UNSYNCED) {

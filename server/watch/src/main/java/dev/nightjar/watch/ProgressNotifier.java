@@ -20,13 +20,14 @@ import org.jspecify.annotations.Nullable;
  * streams twenty times per interval. A stream can have millions of watchers, so each notification is a {@link Task}
  * that visits them in bounded steps.
  *
- * <p>A stream with a backlog is notified among its events, of the revision that it has been sent so far.
+ * <p>On a stream with a backlog, notifications are interleaved with the events, and report the revision up to which
+ * events have been sent.
  */
 final class ProgressNotifier {
     private static final int CHECKS_PER_INTERVAL = 20;
     private static final int JITTER_DIVISOR = 10;
 
-    /** Further requests of a stream share a response. */
+    /** Beyond this number, the waiting progress requests of a stream share one response. */
     static final int MAX_WAITING_REQUESTS = 16;
 
     private enum Reason {
@@ -57,8 +58,8 @@ final class ProgressNotifier {
         private @Nullable Task compaction;
 
         /**
-         * The distinct published revisions at the requests that follow {@link #requested}. As in etcd, a response is not
-         * older than its request.
+         * For the requests that wait behind {@link #requested}, the published revision at the time of each request,
+         * without duplicates. As in etcd, a response is not older than its request.
          */
         private final ArrayDeque<Long> waitingRequests = new ArrayDeque<>(0);
 
@@ -297,7 +298,10 @@ final class ProgressNotifier {
         private boolean suspended;
         private boolean checkedFutureStarts;
 
-        /** Whether a request has been served among events, but not for all watchers. The next request replaces it. */
+        /**
+         * Whether this request has been served for only some watchers, because the stream has a backlog. The stream's
+         * next request then replaces this task.
+         */
         private boolean servedInPart;
 
         /**
@@ -395,7 +399,10 @@ final class ProgressNotifier {
             slot = capacity;
         }
 
-        /** Queued events tell a watcher as much, so it is notified as well only where etcd would notify it. */
+        /**
+         * Queued events already show a watcher its progress, so a watcher that has some is notified only if etcd would
+         * notify it too.
+         */
         private void notifyIfSynced(Watcher watcher, long revision) {
             if (watcher.canReportProgress(revision) && (!watcher.hasQueuedResponses() || stream.isSynced())) {
                 writer.writeProgress(watcher, revision);
@@ -408,7 +415,10 @@ final class ProgressNotifier {
             }
         }
 
-        /** A watcher with queued responses needs none, because they are later than the compaction. */
+        /**
+         * A watcher with queued responses needs no notification, because the revisions of those responses are later
+         * than the compaction.
+         */
         private void notifyBeforeCompaction(Watcher watcher, long revision) {
             if (!watcher.options.progressNotify()) {
                 return;

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * writing to others. {@link WatchStream} is its public interface.
  *
  * <p>A response is written <em>directly</em> if the stream {@link #isWritableFor} its watcher. Otherwise it joins the
- * <em>backlog</em>, which the {@link BacklogSender} works off in the order that {@link #next} gives.
+ * <em>backlog</em>, which the {@link BacklogSender} sends in the order that {@link #next} gives.
  */
 final class StreamState {
     /** The parts of the backlog, highest priority first. */
@@ -86,7 +86,10 @@ final class StreamState {
     private Read read = Read.NONE;
     private @Nullable Watcher priorityWatcher;
 
-    /** A lower progress notification would move some watcher backwards. It can exceed the cursor. */
+    /**
+     * A progress notification for the whole stream below this revision would move some watcher backwards. This revision
+     * can exceed the cursor.
+     */
     private long minBroadcastRevision;
 
     /** The revision of the last progress notification for the whole stream, or 0 if a watcher was added since. */
@@ -173,8 +176,8 @@ final class StreamState {
 
     /**
      * Removes and returns a victim that may write one response even if the stream fills up while its history is read.
-     * Otherwise the other watchers of a client that stays a little behind would starve it. There is one at a time, and it
-     * overtakes no queued response of an earlier revision.
+     * Otherwise the other watchers of a client that stays a little behind would starve it. Only one victim has this
+     * priority at a time, and it does not overtake queued responses of earlier revisions.
      */
     @Nullable
     Watcher pollPriorityVictim() {
@@ -265,7 +268,10 @@ final class StreamState {
         return Objects.requireNonNull(chunked);
     }
 
-    /** Charges what the chunked response has allocated in its last read, or makes it free that if memory is short. */
+    /**
+     * Charges the memory that the chunked response allocated in its last read. If memory is short, the response must
+     * free it instead.
+     */
     void chargeChunked() {
         ChunkedRevision events = chunked().events();
         if (!tryChargeChunked(events.addressBytes())) {
@@ -438,7 +444,10 @@ final class StreamState {
         return registryIndex < 0;
     }
 
-    /** Drops all unsent responses. One that is being read must be ended when the read completes. */
+    /**
+     * Drops all unsent responses. If a chunked response is being read, {@link #endChunked} must be called when the read
+     * completes.
+     */
     void close() {
         registryIndex = -1;
         pending.clear();

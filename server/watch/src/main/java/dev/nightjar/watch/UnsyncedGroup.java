@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  *       <em>nearest</em> scan serves the watchers with the least left to read.
  *   <li><em>Distant</em> watchers lag by more than one scan can read. They first try a {@link KeyLookup}; lookups
  *       alternate with scans.
- *   <li><em>Cold</em> watchers need previous values from disk. They get every other pass, which no one else joins.
+ *   <li><em>Cold</em> watchers need previous values from disk. They get every other pass, which no other watchers join.
  *   <li><em>Delayed</em> watchers wait in the {@link RetryThrottle}.
  * </ul>
  *

@@ -39,10 +39,10 @@ final class Watcher extends WatchedRange.Member<Watcher> {
     /** Distinguishes a closed watcher from a new one, whose state is also {@code CLOSED}. */
     private static final int REGISTERED = 1 << 7;
 
-    /** It has been sent events since it became synced, so its client is not ahead of the send queue. */
+    /** The watcher has been sent events since it became synced, so its client is not ahead of the send queue. */
     private static final int SENT_SINCE_SYNCED = 1 << 8;
 
-    /** Its history is lost, and only its final response is left to send. */
+    /** The history that the watcher needs is compacted, and only its final response is left to send. */
     private static final int COMPACTED = 1 << 9;
 
     final StreamState stream;
@@ -157,8 +157,8 @@ final class Watcher extends WatchedRange.Member<Watcher> {
     }
 
     /**
-     * Returns whether a progress notification at the stream's {@linkplain StreamState#sentRevision sent revision} would be
-     * true, and neither before the start revision nor before an earlier response.
+     * Returns whether a progress notification at the stream's {@linkplain StreamState#sentRevision sent revision} would
+     * be correct, and would not be below the start revision or the revision of an earlier response.
      */
     boolean canReportProgress(long revision) {
         startIfReached(revision);

@@ -221,8 +221,8 @@ final class WatcherStateMachine {
     }
 
     /**
-     * Ends a watcher with a response that carries {@code compact_revision}. While the {@link RetryThrottle} delays that,
-     * the watcher gets nothing else and counts as unsynced, so that no progress notification covers it.
+     * Ends a watcher with a response that carries {@code compact_revision}. While the {@link RetryThrottle} delays that
+     * response, the watcher gets nothing else and counts as unsynced, so that no progress notification covers it.
      */
     void cancelCompacted(Watcher watcher) {
         setState(watcher, WatcherState.UNSYNCED);

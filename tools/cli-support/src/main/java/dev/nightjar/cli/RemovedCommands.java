@@ -10,7 +10,7 @@ import java.util.Map;
 public final class RemovedCommands {
     private RemovedCommands() {}
 
-    /** Returns hints for {@link UsageErrors} that name the replacements, for when they are typed after {@code parent}. */
+    /** Returns hints for {@link UsageErrors} that name the replacement of each removed subcommand of {@code parent}. */
     public static Map<String, String> hints(String parent) {
         return Map.of(
                 parent + " make-mirror",

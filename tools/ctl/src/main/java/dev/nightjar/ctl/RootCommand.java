@@ -115,7 +115,10 @@ final class RootCommand extends CommandGroup {
         this.context = context;
     }
 
-    /** Returns hints for what {@code nightjar} provides, what {@code etcdctl} once did, and other tools' words. */
+    /**
+     * Returns hints for unknown commands: commands of {@code nightjar} itself, former {@code etcdctl} commands, and
+     * command names from other tools.
+     */
     private static Map<String, String> hints() {
         Map<String, String> hints = new HashMap<>(RemovedCommands.hints("nightjar ctl"));
         BiConsumer<String, String> add = (words, hint) ->

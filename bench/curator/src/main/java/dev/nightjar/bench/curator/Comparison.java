@@ -21,7 +21,10 @@ import java.util.stream.Stream;
 import org.apache.zookeeper.client.FourLetterWordMain;
 import org.apache.zookeeper.server.quorum.QuorumPeerMain;
 
-/** Runs three instances with embedded members, and three with Curator and three ZooKeeper servers, in turn. */
+/**
+ * Alternates between two setups: three service instances with embedded members, and three instances that use Curator
+ * with three ZooKeeper servers.
+ */
 public final class Comparison {
     private static final int SIZE = 3;
 

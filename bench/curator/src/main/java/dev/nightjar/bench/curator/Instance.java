@@ -18,7 +18,9 @@ import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.framework.recipes.locks.InterProcessMutex;
 import org.apache.curator.retry.RetryForever;
 
-/** One instance of a service. Prints a line for each command in its input, and stops gracefully at the end of it. */
+/**
+ * One instance of a service. Prints a line for each command in its input, and stops gracefully at the end of the input.
+ */
 public final class Instance {
     private interface Locks extends AutoCloseable {
         AutoCloseable lock(String name) throws Exception;
@@ -28,7 +30,10 @@ public final class Instance {
 
     private Instance() {}
 
-    /** Takes the system, the TTL in seconds, the addresses of its servers, its own address and a data directory. */
+    /**
+     * The arguments are the system under test, the TTL in seconds, the addresses of the servers, the address of this
+     * instance and a data directory.
+     */
     public static void main(String[] args) throws Exception {
         Scanner input = new Scanner(System.in);
         if (args[0].equals("none")) {

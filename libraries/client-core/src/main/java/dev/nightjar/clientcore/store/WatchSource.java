@@ -56,7 +56,10 @@ final class WatchSource implements Source<WatchBatch> {
     private boolean shared;
     private int idleResponses;
 
-    /** Only after a backlog has arrived as one oversized response, because etcd builds fragments in quadratic time. */
+    /**
+     * Whether to request fragments. Set only after a backlog has arrived as one oversized response, because etcd builds
+     * fragments in quadratic time.
+     */
     private boolean fragmented;
 
     /** The events of a revision that continues in the next fragment. */

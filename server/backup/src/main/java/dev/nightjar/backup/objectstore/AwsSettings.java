@@ -14,7 +14,10 @@ import org.jspecify.annotations.Nullable;
 import software.amazon.awssdk.profiles.ProfileFile;
 import software.amazon.awssdk.profiles.ProfileFileSystemSetting;
 
-/** The settings of the AWS CLI that the SDK ignores or does not expose. Variables precede the profile. Immutable. */
+/**
+ * The settings of the AWS CLI that the SDK ignores or does not expose. Environment variables take precedence over the
+ * profile. Immutable.
+ */
 final class AwsSettings {
     private final Map<String, String> environment;
     private final ProfileFile file;
@@ -35,7 +38,10 @@ final class AwsSettings {
                 .map(Path::of);
     }
 
-    /** Returns the endpoint of the URL or else of the settings, or null for AWS. */
+    /**
+     * Returns the endpoint given in the URL, or otherwise the one in the settings. Returns null for the default AWS
+     * endpoint.
+     */
     @Nullable
     URI endpoint(S3Location location) throws IOException {
         if (location.endpoint() != null) {

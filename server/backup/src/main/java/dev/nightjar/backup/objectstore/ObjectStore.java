@@ -43,7 +43,10 @@ public interface ObjectStore extends AutoCloseable {
     /** Deletes a file, if it exists. */
     void delete(String name) throws IOException;
 
-    /** Signals that a shutdown leaves no time to wait for the timeout of a request, also of one in progress. */
+    /**
+     * Signals that the server is shutting down and cannot wait for a request to time out. This also applies to requests
+     * in progress.
+     */
     default void hurry() {}
 
     @Override

@@ -134,14 +134,14 @@ final class S3Bucket {
                                 cause instanceof CertificateException || cause instanceof MalformedURLException);
     }
 
-    /** The parser also reports a reset or a timeout this way, and hides the cause. */
+    /** The XML parser also reports a connection reset or a timeout as malformed XML, and hides the cause. */
     private static boolean isBrokenXml(Throwable failure) {
         return failure instanceof XMLStreamException;
     }
 
     /** @param body returns streams of the content */
     void put(String key, byte[] content, Supplier<InputStream> body) {
-        // Object Lock requires a checksum, and this is the one that all servers know.
+        // Object Lock requires a checksum, and all S3 servers support this kind.
         client.putObject(
                 request -> request.bucket(bucket).key(key).contentMD5(Md5Utils.md5AsBase64(content)),
                 RequestBody.fromContentProvider(body::get, content.length, "application/octet-stream"));
@@ -182,7 +182,7 @@ final class S3Bucket {
         return new Page(sizes, required(response.isTruncated()) ? required(response.nextContinuationToken()) : null);
     }
 
-    /** The SDK takes a missing body, or any XML, for a response without fields. */
+    /** The SDK treats a missing body, or unrelated XML, as a valid response whose fields are all null. */
     private static <T> T required(@Nullable T field) {
         if (field == null) {
             throw new UncheckedIOException(new EOFException(INCOMPLETE));

@@ -46,7 +46,10 @@ final class S3Store implements ObjectStore {
     /** Limits retries until the first success, because the endpoint may be mistyped. */
     private static final Duration MAX_INITIAL_RETRY_TIME = Duration.ofSeconds(15);
 
-    /** Grows with each attempt. Allows for three within the default shutdown timeout. */
+    /**
+     * The delay before a hedged request, multiplied by the number of attempts so far. Three attempts fit into the
+     * default shutdown timeout.
+     */
     private static final Duration HEDGE_DELAY = Duration.ofSeconds(3);
 
     private static final long MIN_BACKOFF_MILLIS = 100;
@@ -68,7 +71,7 @@ final class S3Store implements ObjectStore {
         T run() throws IOException;
     }
 
-    /** A failure that another attempt may not have. */
+    /** A failure after which a retry may succeed. */
     private static final class TransientException extends IOException {
         private static final long serialVersionUID = 1L;
 
@@ -122,7 +125,10 @@ final class S3Store implements ObjectStore {
         private S3Bucket.@Nullable Body body;
         private long position;
 
-        /** The bytes at the start of the body that an earlier one has delivered. */
+        /**
+         * The number of bytes to skip at the start of the response body, because an earlier response has already
+         * delivered them.
+         */
         private long repeated;
 
         Download(String name) {
@@ -297,7 +303,10 @@ final class S3Store implements ObjectStore {
         return call(request, () -> startNanos, Long.MAX_VALUE);
     }
 
-    /** In a hurry, a silent request is hedged. It is not replaced, because the store may just be slow. */
+    /**
+     * After {@link #hurry}, a request that makes no progress is hedged with another attempt. The first attempt is not
+     * cancelled, because the store may just be slow.
+     */
     private <T> T call(Callable<T> request, LongSupplier lastProgressNanos, long timeoutNanos) throws IOException {
         CompletionService<T> attempts =
                 new ExecutorCompletionService<>(Thread.ofVirtual().name("backup-s3")::start);

@@ -111,7 +111,8 @@ public final class JraftConsensus implements Consensus {
     public static void preload() {
         var _ = RpcRequests.getDescriptor();
         var _ = NodeImpl.TIMER_FACTORY;
-        // Otherwise this is first initialized while the heap may be full, which would prevent any restart in this JVM.
+        // Otherwise this class could first be initialized while the heap is full. A failed initialization would prevent
+        // any restart in this JVM.
         var _ = com.lmax.disruptor.TimeoutException.INSTANCE;
     }
 

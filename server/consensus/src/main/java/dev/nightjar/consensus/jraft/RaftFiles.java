@@ -78,10 +78,11 @@ public final class RaftFiles {
      * {@code --force-new-cluster}. On its next start it elects itself and commits its entire log. The other members
      * must never be started again, because they could form a quorum without it.
      *
-     * <p>The entries get a new term, because the old one may have other entries at the same indexes.
+     * <p>The entries get a new term, because other members may have different entries of the old term at the same
+     * indexes.
      *
-     * @param commands appended before the configuration entry, so that a crash cannot leave the member alone without
-     *     them
+     * @param commands appended before the configuration entry, so that a crash cannot make the member the only voter
+     *     without these commands in its log
      */
     public static void forceNewCluster(ConsensusConfig config, long minTerm, List<ByteBuffer> commands)
             throws IOException {

@@ -46,7 +46,7 @@ final class ReadBarriers implements BarrierRpc.Handler {
         final CompletableFuture<Long> confirmed = new CompletableFuture<>();
         volatile long index = Long.MAX_VALUE;
 
-        /** Whether the batch is queued until its index is applied. Fixed once it has started. */
+        /** Whether the batch is queued until its index is applied. Does not change once the batch has started. */
         boolean awaitsApply;
     }
 
@@ -124,7 +124,10 @@ final class ReadBarriers implements BarrierRpc.Handler {
         return join(true).applied.copy();
     }
 
-    /** Returns the index of such a barrier without waiting until it is applied, or {@link ReadIndex#NO_LEADER}. */
+    /**
+     * Like {@link #next}, but does not wait until the read index is applied. Completes with the read index, or with
+     * {@link ReadIndex#NO_LEADER}.
+     */
     CompletableFuture<Long> nextIndex() {
         return join(false).confirmed.copy();
     }

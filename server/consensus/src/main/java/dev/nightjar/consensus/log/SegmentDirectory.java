@@ -217,7 +217,10 @@ final class SegmentDirectory {
         }
     }
 
-    /** Leaves the opened segments to the log, so that their offset tables are freed when it deletes them. */
+    /**
+     * Drops the references to the opened segments, so that their offset tables are freed when the log deletes the
+     * segments.
+     */
     void forgetOpened() {
         opened.clear();
     }

@@ -83,7 +83,10 @@ public final class Logging {
                 }));
     }
 
-    /** Returns whether a person reads standard error, which only the start script knows. */
+    /**
+     * Returns whether standard error is a terminal. Only the start script can detect that, and it sets a system
+     * property.
+     */
     public static boolean isOnTerminal() {
         return Boolean.getBoolean("nightjar.terminal");
     }
@@ -150,7 +153,7 @@ public final class Logging {
         context.getLogger("software.amazon.awssdk").setLevel(Level.OFF);
         context.getLogger("sun.net.www").setLevel(Level.OFF);
         if (formatOf(config) == ServerConfig.LogFormat.TERMINAL && config.level() == LogLevel.INFO) {
-            // Their routine lines add nothing to the summary of the start.
+            // The routine messages of these loggers add nothing to the startup summary.
             context.getLogger("dev.nightjar.node.datadir.NodeFiles").setLevel(Level.WARN);
             context.getLogger("dev.nightjar.services.admin.HealthService").setLevel(Level.WARN);
             context.getLogger("dev.nightjar.node.integrity.Scrubber").setLevel(Level.WARN);

@@ -56,7 +56,7 @@ public final class AutoPromotion {
     }
 
     /**
-     * Completes when this member, which must have had a leader, may serve clients.
+     * Completes when this member may serve clients. Call it only after the member has seen a leader.
      *
      * @param publish replicates this member's name and client URLs
      */
@@ -76,8 +76,8 @@ public final class AutoPromotion {
     }
 
     /**
-     * Keeps a new cluster from acknowledging writes that a single lost volume would take with it. A cluster is new until
-     * its first member has published its client URLs.
+     * Keeps a new cluster from acknowledging writes that would be lost if a single volume were lost. A cluster is new
+     * until its first member has published its client URLs.
      */
     private CompletableFuture<Void> awaitVoters(int required) {
         return retry("the new cluster is waiting for its other members to join", () -> {

@@ -33,7 +33,8 @@ record Evidence(
      * @param identity null if the data directory is empty
      * @param hasState false for a member that was admitted to a cluster, and has received nothing from it
      * @param log null until it has been read
-     * @param forceHandled whether {@code --force-new-cluster} has been set since an earlier start has handled it
+     * @param forceHandled whether an earlier start has handled {@code --force-new-cluster}, and the flag has stayed set
+     *     since then
      * @param otherData see {@link PeerState.Empty}
      */
     record Data(
@@ -51,7 +52,7 @@ record Evidence(
      * What the archive holds.
      *
      * @param error why it cannot be read, or an empty text
-     * @param exists whether the directory or the bucket does
+     * @param exists whether the directory or the bucket exists
      */
     record Backup(String error, boolean exists, List<History> histories) {}
 
@@ -71,7 +72,10 @@ record Evidence(
             boolean isCurrent,
             List<List<ServerUrl>> voters) {
 
-        /** Returns the value of {@code --backup-restore-history} that selects this branch as long as it ends here. */
+        /**
+         * Returns the value of {@code --backup-restore-history} that selects this branch until another upload extends
+         * the branch.
+         */
         String name() {
             return epochs.getLast() + "/" + end.index();
         }

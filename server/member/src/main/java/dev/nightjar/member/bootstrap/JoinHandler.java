@@ -143,7 +143,9 @@ public final class JoinHandler {
         JoinProtocol.respond(exchange, 412, reason.getMessage() + "\n", Map.of());
     }
 
-    /** Without a certificate, the peer port allows only what every client of this cluster could do anyway. */
+    /**
+     * Allows a join without a peer certificate only if any client of this cluster could change the membership anyway.
+     */
     private void authorize(boolean certified) throws BootstrapException {
         boolean open = config.cluster().isAuto()
                 && !requiresCertificate(config.peer().tls())
@@ -166,7 +168,8 @@ public final class JoinHandler {
 
     private MemberId admit(Request request, boolean certified) throws BootstrapException, InterruptedException {
         require(request.clusterId() == raft.identity().clusterId(), "cluster ID mismatch");
-        // Other members ignore their token once they have data, so it may be wrong.
+        // Without --initial-cluster-state=auto, a member ignores its own token once it has data, so that token may be
+        // wrong.
         require(
                 !config.cluster().isAuto()
                         || request.token().equals(config.cluster().initial().token()),
@@ -184,7 +187,8 @@ public final class JoinHandler {
         }
         MemberId id = MemberIds.memberId(request.urls(), UUID.randomUUID().toString());
         ServerConfig.Reconfig limits = config.cluster().reconfig();
-        // A learner that never becomes a voter must not keep the cluster from regaining a member.
+        // A returning member is exempt from the learner limit, so that a learner that is never promoted cannot block
+        // it.
         boolean returns = registries.members().removed().values().stream().anyMatch(request::sharesUrlWith);
         long maxLearners = returns ? Long.MAX_VALUE : limits.maxLearners();
         change(
@@ -200,7 +204,10 @@ public final class JoinHandler {
         return id;
     }
 
-    /** Returns the entry that the request replaces, if any. Throws if one is in its way and must stay. */
+    /**
+     * Returns the entry that the request replaces, if any. Throws if an entry has the same name or a peer URL of the
+     * request, but cannot be replaced.
+     */
     private @Nullable Member findOldEntry(Request request) throws BootstrapException {
         Member old = null;
         for (Member member : registries.members().all()) {

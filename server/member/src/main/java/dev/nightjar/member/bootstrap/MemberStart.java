@@ -60,9 +60,9 @@ import org.slf4j.LoggerFactory;
  * out the decision. Used once, on the startup thread.
  *
  * <p>An empty member with {@code --initial-cluster-state=auto} asks the leader's {@link JoinHandler} for a new ID, and
- * {@link AutoPromotion} continues once the node runs. No progress is stored: a member that is killed before it has written
- * that ID is still empty, and replaces its entry again. Until this is closed, it serves its peers' probes and the health
- * checks.
+ * {@link AutoPromotion} continues once the node runs. No progress is stored: a member that is killed before it has
+ * written that ID is still empty, and replaces its entry again. Until this object is closed, it serves its peers'
+ * probes and the health checks.
  */
 public final class MemberStart implements AutoCloseable {
 
@@ -101,7 +101,7 @@ public final class MemberStart implements AutoCloseable {
     private WaitLog waitLog = new WaitLog(state + " and waits for its cluster");
 
     /**
-     * How the member has begun.
+     * The outcome of preparing the data directory.
      *
      * @param forced whether it has become the only member of its cluster
      * @param isMember whether a quorum has just admitted it, or confirmed that it is a member
@@ -160,7 +160,8 @@ public final class MemberStart implements AutoCloseable {
                         pause(reason);
                         peers = Map.of();
                         isBackupFresh = false;
-                        // A member with data would start if the next listing failed.
+                        // Only an empty member lists the archive again, because a member with data would stop waiting
+                        // and start if that listing failed.
                         backup = data.identity() == null && hasPassed(backupNanos, ARCHIVE_INTERVAL) ? null : backup;
                     }
                     case Refuse(String reason) -> throw new BootstrapException(reason);
@@ -338,7 +339,10 @@ public final class MemberStart implements AutoCloseable {
         }
     }
 
-    /** A flag that stays set must not force at a later start, when the peers may merely be unreachable. */
+    /**
+     * If {@code --force-new-cluster} stays set, it must not force a new cluster at a later start, when the peers may
+     * merely be unreachable.
+     */
     private void markForceHandled() throws UnusableFilesException {
         if (policy.isAuto() && !policy.force().isEmpty()) {
             volume.setForceHandled(true);

@@ -19,7 +19,7 @@ sealed interface PeerState {
      * A member with an empty data directory.
      *
      * @param otherData a directory on its volume with the data of another deployment, or an empty text
-     * @param removedData one with its own data from before a removal, or an empty text
+     * @param removedData a directory with the member's own data from before its removal, or an empty text
      */
     record Empty(String fingerprint, String nonce, String otherData, String removedData) implements PeerState {
         @Override

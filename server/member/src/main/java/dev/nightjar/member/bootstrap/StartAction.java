@@ -8,7 +8,7 @@ import dev.nightjar.config.ServerUrl;
 import java.util.List;
 import java.util.Set;
 
-/** How a member begins, or what {@link StartPolicy} needs to know before it can say. */
+/** How a member starts, or what {@link StartPolicy} needs to know before it can decide. */
 sealed interface StartAction {
 
     /** Probes these URLs, and replaces the earlier results. */
@@ -16,13 +16,13 @@ sealed interface StartAction {
 
     record ReadLog() implements StartAction {}
 
-    /** Reads the archive. That can take long, so the results of probes expire. */
+    /** Reads the archive. This can take a long time, so earlier probe results are discarded. */
     record ReadArchive() implements StartAction {}
 
     /** Tries again later with new evidence. */
     record Wait(String reason) implements StartAction {}
 
-    /** Exits, because only other flags or files can help. */
+    /** Exits, because the member cannot start until its flags or files are changed. */
     record Refuse(String reason) implements StartAction {}
 
     /** Moves the data of a removed member aside, and then decides again. */

@@ -83,7 +83,7 @@ final class StartArchive implements Restore.Listener, AutoCloseable {
             try {
                 parsed.add(ServerUrl.parseAll(urls));
             } catch (ConfigException _) {
-                // Skipped: MemberUpdate accepts any string, and nobody can dial such a member.
+                // Skipped: MemberUpdate accepts any string, and a member with an invalid peer URL cannot be dialed.
             }
         }
         return parsed;
@@ -94,7 +94,8 @@ final class StartArchive implements Restore.Listener, AutoCloseable {
             throws BootstrapException, UnusableFilesException {
         Branch branch = Objects.requireNonNull(branches.get(history));
         Restore restore = new Restore(archive, branch, RestoreTarget.LATEST, this);
-        // After the listing, or an upload that the previous server makes meanwhile would look like a wrong clock.
+        // The clock is read after the listing. Otherwise an upload that the previous server makes in between would
+        // appear to be in the future.
         long nowMillis = clock.millis();
         try {
             StartingPoint start = StartingPoint.ofBackupNow(Objects.requireNonNull(catalog), nowMillis);
@@ -119,7 +120,10 @@ final class StartArchive implements Restore.Listener, AutoCloseable {
         return restore.resumedAt();
     }
 
-    /** The member already has its data, so a failure only leaves the choice to the next restore. */
+    /**
+     * The member already has its data, so a failure is only logged; the operator must then choose a history at the next
+     * restore.
+     */
     void abandon(List<Evidence.History> histories) {
         for (Evidence.History history : histories) {
             Branch branch = Objects.requireNonNull(branches.get(history));

@@ -44,14 +44,16 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides how a member begins, as a pure function of its flags and the {@link Evidence}. {@link MemberStart} collects what
- * it asks for, and carries out the result. Immutable.
+ * Decides how a member starts, as a pure function of its flags and the {@link Evidence}. {@link MemberStart} collects
+ * the evidence that the policy asks for, and carries out the decision. Immutable.
  *
  * <ul>
- *   <li>Nothing automatic outranks a living cluster. A cluster is formed or restored only by the first initial member, when
- *       all the others are reachable and empty, and no member that dials it or that the archive names is in the way.
- *   <li>Nothing automatic serves less data than a volume or an archive at hand holds.
- *   <li>An operator who forces is first told what would be lost, and each decision applies once.
+ *   <li>No automatic action overrides a running cluster. A cluster is formed or restored only by the first initial
+ *       member, when all the others are reachable and empty. Unlisted members that dial it, or that the archive names
+ *       as voters, can also prevent this.
+ *   <li>No automatic action starts a cluster with less data than an available volume or archive holds.
+ *   <li>An operator who forces a new cluster is first told what would be lost, and each confirmation is valid only
+ *       once.
  * </ul>
  *
  * <p>Without {@code --initial-cluster-state=auto}, a member acts on its flags as etcd does. Only the archive is then
@@ -164,8 +166,9 @@ record StartPolicy(
     }
 
     /**
-     * Keeps old volumes from forming a quorum after the archive has continued without them. A member that has merely missed an
-     * election starts once another one runs. An archive that cannot be read stops nobody.
+     * Keeps old volumes from forming a quorum after the archive has continued without them. A member that has merely
+     * missed an election starts once another member of its cluster is running. An archive that cannot be read does not
+     * prevent the start.
      */
     private StartAction unlessOutdated(Start start, Evidence evidence, Identity identity) {
         boolean hasRunningPeer = evidence.peers().values().stream()
@@ -196,7 +199,10 @@ record StartPolicy(
                 : start;
     }
 
-    /** Such a member keeps the part of a snapshot that it has downloaded, unless its cluster is evidently gone. */
+    /**
+     * A member that was admitted but has no state yet keeps the part of a snapshot that it has downloaded, unless its
+     * cluster is evidently gone.
+     */
     private StartAction withoutState(Evidence evidence, @Nullable Quorum quorum) {
         if (quorum == null && isNewForce(evidence)) {
             return refuseToForceNothing();
@@ -253,7 +259,7 @@ record StartPolicy(
                         + (isAuto
                                 ? "remove the flag, empty this member too, and start all voters with --backup-restore=always."
                                 : "run 'nightjar backup restore'.")));
-        // The index grows with the forced entry, so that this value is never valid again.
+        // Forcing a new cluster appends a log entry, so the same confirmation is never valid again.
         String confirmation = "at-" + own.index();
         if (force.equals(confirmation) || (losses.isEmpty() && isNewForce(evidence))) {
             return new Force(ahead);
@@ -306,7 +312,7 @@ record StartPolicy(
         if (!evidence.peers().keySet().containsAll(ownUrls)) {
             return probeAlso(evidence, ownUrls);
         }
-        // No response is acceptable, because a member behind NAT may be unable to reach itself.
+        // The member's own URL does not have to respond, because a member behind NAT may be unable to reach itself.
         PeerState self = stateOf(ownUrls, evidence);
         if (self instanceof NoQuorum
                 || (self instanceof Empty empty && !empty.nonce().equals(nonce))) {
@@ -463,7 +469,8 @@ record StartPolicy(
         if (!evidence.peers().keySet().containsAll(urls)) {
             return probeAlso(evidence, urls);
         }
-        // Silence is expected of a cluster at other addresses, which this one is meant to replace.
+        // If the old cluster shares no address with this one, this cluster is meant to replace it, and its voters are
+        // not expected to respond.
         boolean wasMember = unlisted.size() < branch.voters().size();
         List<String> obstacles = new ArrayList<>();
         for (List<ServerUrl> voter : unlisted) {
@@ -504,7 +511,10 @@ record StartPolicy(
         return new Probe(urls);
     }
 
-    /** Returns a quorum of listed members, or of others that count this member's address among theirs. */
+    /**
+     * Returns a quorum reported by a member in {@code --initial-cluster}, or by another peer whose cluster includes
+     * this member's peer URL.
+     */
     private @Nullable Quorum findQuorum(Evidence evidence) {
         for (Map.Entry<ServerUrl, PeerState> peer : evidence.peers().entrySet()) {
             if (peer.getValue() instanceof Quorum quorum

@@ -4,7 +4,8 @@
  */
 /**
  * Determines a new member's identity and initial membership from static configuration, DNS SRV records or a discovery
- * service. Runs on the thread that starts the server and writes nothing to disk.
+ * service. Also prepares the data directory of a starting member, and lets a member join automatically; see
+ * {@link dev.nightjar.member.bootstrap.MemberStart}.
  *
  * <p>Start reading at {@link dev.nightjar.member.bootstrap.Bootstrapper}, which produces a
  * {@link dev.nightjar.member.bootstrap.Bootstrap}.

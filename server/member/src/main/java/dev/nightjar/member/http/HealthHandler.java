@@ -28,7 +28,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>{@code /health} reports the first of: an alarm, a storage fault, no leader, a failed read. {@code exclude=NOSPACE}
  * ignores an alarm, and {@code serializable=true} reads locally without requiring a leader. It also reports a full key
- * index, unless either parameter marks it as a probe: a restart would not help, and somebody must be able to compact.
+ * index, unless either parameter marks the request as a probe, because a restart would not help and clients must still
+ * be able to compact.
  *
  * <p>{@code /livez} and {@code /readyz} run a group of checks, each of which also has its own path, such as {@code
  * /readyz/non_learner}. {@code exclude=name} skips a check. Results are listed on failure or with {@code verbose}.

@@ -212,7 +212,10 @@ public final class ClientServices {
         var _ = timer.scheduleWithFixedDelay(health::refresh, periodMillis, periodMillis, TimeUnit.MILLISECONDS);
     }
 
-    /** A stream requires a leader in order not to go stale, which it also does on a standby without its source. */
+    /**
+     * Clients require a leader so that their streams do not go stale. Streams also go stale on a standby that has lost
+     * its source, so that counts as having no leader.
+     */
     private static boolean hasLeader(String method, RaftStatus raft, StandbyRegistry standby) {
         if (method.equals(KEEP_ALIVE)) {
             return raft.canRenewLeases();

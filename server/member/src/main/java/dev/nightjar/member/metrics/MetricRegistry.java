@@ -100,8 +100,8 @@ final class MetricRegistry {
     }
 
     /**
-     * Exports a small set as a gauge, with each element given by its label values. Current elements report 1, and
-     * the latest elements of earlier scrapes report 0. Thread-safe.
+     * Exports a small set as a gauge, with each element given by its label values. Current elements report 1, and the
+     * elements that have most recently left the set report 0. Thread-safe.
      */
     static final class SetGauge {
         /** More than the members of a cluster, which may all be disconnected. */

@@ -19,8 +19,9 @@ final class TrustAnchors {
     private TrustAnchors() {}
 
     /**
-     * Returns those in {@code caFile}. If it is empty, they are those of the Java runtime, unless {@code SSL_CERT_FILE} is
-     * set, as in the container image. Then they are found as in Go, so that a CA that was mounted for etcd is trusted.
+     * Returns the CAs in {@code caFile}. Without that file, returns the CAs of the Java runtime, unless
+     * {@code SSL_CERT_FILE} is set, as in the container image. In that case the CAs are looked up as Go does it, so
+     * that a CA that was mounted for etcd is trusted.
      */
     static List<X509Certificate> load(String caFile, Map<String, String> environment) throws TlsFilesException {
         if (!caFile.isEmpty()) {

@@ -39,7 +39,7 @@ public final class ChangeWord {
         return (int) (word >>> LENGTH_SHIFT) & MAX_LENGTH;
     }
 
-    /** Returns all of a word but its revision. */
+    /** Returns all fields of a change word except the revision. */
     static short attributes(long word) {
         return (short) (word >>> LENGTH_SHIFT);
     }

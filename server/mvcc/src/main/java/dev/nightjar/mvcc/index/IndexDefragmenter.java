@@ -8,8 +8,9 @@ import dev.nightjar.mvcc.index.InnerNode.TreePath;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Empties sparse slabs by moving pages and history. Only its owner can move a block, so a pass walks the whole index. Each
- * step requires the index's write lock, and the index may change between steps.
+ * Empties sparse slabs by moving pages and history. A block can be moved only through the node or entry that points to
+ * it, so a pass walks the whole index. Each step requires the index's write lock, and the index may change between
+ * steps.
  */
 final class IndexDefragmenter {
     private static final byte[] FIRST_KEY = {};
@@ -30,7 +31,10 @@ final class IndexDefragmenter {
         this.history = history;
     }
 
-    /** Continues a pass for some keys and chunks, or starts one if that is worthwhile. Returns whether it is unfinished. */
+    /**
+     * Advances the current pass by about {@code maxVisits} keys and chunks, or starts a pass if the memory is
+     * fragmented. Returns whether the pass is unfinished.
+     */
     boolean step(InnerNode root, int maxVisits) {
         if (nextKey == null && allocator.isFragmented()) {
             nextKey = FIRST_KEY;

@@ -14,7 +14,10 @@ import org.jspecify.annotations.Nullable;
  */
 public abstract class IndexScan {
 
-    /** Entries visited per lock acquisition: about 10 microseconds of work, or some hundred in long histories. */
+    /**
+     * Entries visited per lock acquisition: about 10 microseconds of work, or a few hundred microseconds if the keys
+     * have long histories.
+     */
     public static final int CHUNK_ENTRIES = 512;
 
     private final KeyIndex index;

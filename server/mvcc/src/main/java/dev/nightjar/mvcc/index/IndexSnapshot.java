@@ -97,7 +97,8 @@ public final class IndexSnapshot {
         }
 
         /**
-         * A history that is written after its page. Only its last chunk can change meanwhile, so that is copied at once.
+         * A history that is written after its page. Only its last chunk can change meanwhile, so that chunk is copied
+         * together with the page.
          */
         private record LongHistory(byte[] key, ByteBuffer lastChunk, long newestRevision) {}
 
@@ -109,7 +110,7 @@ public final class IndexSnapshot {
         private final Queue<LongHistory> longHistories = new ArrayDeque<>();
         private long longHistoryBytes;
 
-        /** Where the first of the long histories continues. */
+        /** The revision at which copying of the first pending long history continues. */
         private long nextRevision;
 
         private ByteBuffer buffer = ByteBuffer.allocateDirect(2 * CHUNK_BYTES).order(ByteOrder.LITTLE_ENDIAN);

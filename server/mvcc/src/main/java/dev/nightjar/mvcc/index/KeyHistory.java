@@ -161,7 +161,8 @@ final class KeyHistory {
 
     private int setAddressInChunk(int chunk, long revision, long address) {
         if (newestRevision(chunk) == revision) {
-            // Records move in revision order, so the others have moved already, and the stride may no longer suit them.
+            // Records move in revision order, so the chunk's older changes have already moved, and the stride may no
+            // longer suit their new addresses.
             List<Change> changes = decode(chunk, 0, revision);
             changes.set(0, new Change(changes.getFirst().word, address));
             return encode(chunk, changes);
@@ -245,7 +246,10 @@ final class KeyHistory {
 
     // ---- nodes
 
-    /** Updates the blocks from the chunk for a revision up to the root. The update returns a new id, or 0 to remove one. */
+    /**
+     * Applies {@code update} to the chunk for a revision, and then to each of its ancestors. The function returns the
+     * block's new id, or 0 to remove the block.
+     */
     private int updatePath(int block, long revision, IntUnaryOperator update) {
         if (isChunk(block)) {
             return update.applyAsInt(block);

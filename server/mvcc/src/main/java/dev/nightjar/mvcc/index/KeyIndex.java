@@ -110,8 +110,8 @@ public final class KeyIndex implements AutoCloseable {
     }
 
     /**
-     * Moves the off-heap part of the index to a mapped file, and frees its memory. Reads may go on meanwhile, but changes may
-     * not. Acquires the lock itself.
+     * Moves the off-heap part of the index to a mapped file, and frees its memory. The index may be read meanwhile, but
+     * must not be changed. Acquires the lock itself.
      *
      * @param mapper maps {@link #offHeapBytes} in the given arena, or returns null to leave the index in memory
      */

@@ -7,8 +7,8 @@ package dev.nightjar.mvcc.index;
 import java.util.function.LongConsumer;
 
 /**
- * Compacts an index while it is built from a history, so that compacted changes do not fill the memory. The index stays
- * within an eighth above the size that it had on the server. Not thread-safe.
+ * Compacts an index while it is built from a history, so that compacted changes do not fill the memory. The index grows
+ * at most an eighth beyond the size that it had on the server. Not thread-safe.
  */
 public final class ReplayCompaction {
 

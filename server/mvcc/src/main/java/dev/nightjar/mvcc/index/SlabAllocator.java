@@ -211,8 +211,8 @@ final class SlabAllocator implements AutoCloseable {
     }
 
     /**
-     * Frees an empty slab, or returns false if there is none. Acquires the write lock itself, and releases it before it
-     * closes the arena, which waits for all threads of the JVM.
+     * Frees an empty slab, or returns false if there is none. Acquires the write lock itself. The lock is released
+     * before the slab's arena is closed, because closing waits for all threads of the JVM.
      */
     boolean freeEmptySlab() {
         Arena arena;

@@ -25,13 +25,13 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Builds one page of {@code History.Log}, in bounded steps and in the memory of that page. Not thread-safe.
+ * Builds one page of {@code History.Log}, in bounded steps and with only the memory that the page needs. Not
+ * thread-safe.
  *
- * <p>Two searches for the newest changes take turns until one of them has covered the page. The index is cheap for a
- * range with few keys; it is searched in growing windows of revisions, so that a page does not visit all older changes.
- * Each window ends at the newest change that the previous one has skipped.
- * Reading the log backwards is cheap for a range that has much of the history. Then the page's records are read, in
- * log order.
+ * <p>Two searches for the newest changes take turns until one of them has covered the page. Searching the index is
+ * cheap for a range with few keys. The index is searched in growing windows of revisions, so that a page does not visit
+ * all older changes. Each window ends at the newest change that the previous one has skipped. Reading the log backwards
+ * is cheap for a range that has much of the history. Then the page's records are read, in log order.
  */
 public final class LogScan {
     /** The size limit of a page, unless its only key is larger. */
@@ -62,10 +62,11 @@ public final class LogScan {
     private final List<LogEntry> oldestFirst = new ArrayList<>();
     private final NavigableSet<Found> page = new TreeSet<>(NEWEST_FIRST);
 
-    /** Null once it has met a revision that is too large for it. */
+    /** The search of the log; null once it has reached a revision that is too large for one step. */
     private ChangeScan.@Nullable Backward logSearch;
 
-    // The search of the index, and the revisions of its window. It has covered all later ones.
+    // The search of the index, and the revisions of its window. All revisions after the window have already been
+    // searched.
     private ChangeScan indexSearch;
     private long windowFirst;
     private long windowLast;

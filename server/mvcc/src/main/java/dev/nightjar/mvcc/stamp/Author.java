@@ -77,7 +77,9 @@ public record Author(ByteString encoded) {
         return of(allocate(LEASE, Long.BYTES).putLong(id));
     }
 
-    /** Reverses {@link #toMessage}. Returns {@link #UNKNOWN} for what that cannot have produced. */
+    /**
+     * Reverses {@link #toMessage}. Returns {@link #UNKNOWN} for a message that {@link #toMessage} cannot have produced.
+     */
     public static Author fromMessage(dev.nightjar.proto.v1.Author message) {
         String name = message.getName();
         try {

@@ -9,8 +9,8 @@ package dev.nightjar.mvcc.stamp;
  *
  * <p>That revision must exceed all that clients have seen, including the changes that were not uploaded. But some
  * programs fail beyond 2<sup>31</sup>, so the store skips only what it can plausibly have used since its last upload.
- * The amount grows with that time, faster than the store writes. A second restore from the same backup therefore also
- * exceeds the store that was restored first.
+ * The bump grows with the time since that upload, and faster than the store creates revisions. A second restore from
+ * the same backup therefore also starts above the revisions of the store that was restored first.
  *
  * @param highest the highest revision in the backup
  * @param millis the time of the last upload, in milliseconds since the Unix epoch
@@ -22,10 +22,16 @@ public record RevisionBump(long highest, long millis, long peakPerHour, long ave
     /** Covers a burst of writes that the backup does not show. */
     private static final long MARGIN = 3_000_000;
 
-    /** Weights the logarithm of the minutes, which separates restores that follow each other closely. */
+    /**
+     * The factor for the logarithm of the minutes since the last upload. This term separates the revisions of restores
+     * that follow each other closely.
+     */
     private static final long RECENCY_WEIGHT = 1_000_000;
 
-    /** A peak is taken to last this long, so that one bulk load does not count for months. */
+    /**
+     * The peak write rate is assumed to last this long, so that the rate of one bulk load is not extrapolated over
+     * months.
+     */
     public static final long PEAK_HOURS = 6;
 
     private static final long PEAK_FACTOR = 10;
@@ -37,7 +43,10 @@ public record RevisionBump(long highest, long millis, long peakPerHour, long ave
 
     private static final long MAX_AMOUNT = 1L << 44;
 
-    /** Returns how many revisions to skip. A clock that is behind the backup counts as being as far ahead of it. */
+    /**
+     * Returns how many revisions to skip. If the clock is behind the time of the last upload, the absolute difference
+     * is used.
+     */
     public long amount(long nowMillis) {
         double minutes = Math.abs(nowMillis - millis) / 60_000.0;
         double hours = 1 + Math.min(minutes / 60, MAX_HOURS);

@@ -179,7 +179,7 @@ public final class IndexSnapshotFormat {
         }
 
         void encode(ByteBuffer target) {
-            // Inverted, because release 0.3.0 has written -1 here.
+            // The digest is inverted, so that the -1 that release 0.3.0 wrote here is read as 0 (no digest).
             last.encode(target.putLong(~last.digest()).putLong(end).putLong(recordBytes));
             frames.encode(target);
         }

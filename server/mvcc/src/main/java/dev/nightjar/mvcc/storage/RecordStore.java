@@ -73,7 +73,7 @@ public interface RecordStore extends AutoCloseable {
     /**
      * Reads some of the dropped changes in log order, and counts them as garbage.
      *
-     * @param endRevision roughly where to stop; {@link Long#MAX_VALUE} to leave none
+     * @param endRevision roughly where to stop; {@link Long#MAX_VALUE} to release all of them
      * @param onReleased receives their sizes
      * @return whether there is more work before that revision
      */
@@ -180,7 +180,9 @@ public interface RecordStore extends AutoCloseable {
      */
     RecordStore openReplacement(Path checkpoint) throws IOException;
 
-    /** Returns memory that is backed by a temporary file, or null if the size is small or the disk cannot take it. */
+    /**
+     * Returns memory that is backed by a temporary file, or null if the size is small or the file cannot be allocated.
+     */
     @Nullable
     MemorySegment allocateFileBacked(Arena arena, long bytes);
 

@@ -85,7 +85,7 @@ public final class MemberLimits {
         return new Limits(self, ResourceBudget.stateLimit(pool, Resource.HEAP), indexBytes);
     }
 
-    /** Returns the smallest limits of the voters. One that does not respond sets none. */
+    /** Returns the smallest limits of the voters. A voter that does not respond imposes no limit. */
     Limits ofVoters() {
         peers.keySet().retainAll(membership.members().voters());
         Limits first = isLearner() ? new Limits(self, Long.MAX_VALUE, Long.MAX_VALUE) : own();

@@ -57,7 +57,10 @@ public record QuotaUsage(long sizeBytes, long inUseBytes, long quotaBytes) {
                 Math.clamp(2 * sizeBytes, shareBytes, Math.max(quotaBytes, sizeBytes)));
     }
 
-    /** Returns the deleted files that responses may retain: those of a full store, however far it has shrunk since. */
+    /**
+     * Returns how many bytes of deleted files responses may retain. The limit is based on a full store, even if the
+     * store has shrunk since a response began.
+     */
     long responseRetentionBytes() {
         long baseBytes = retentionBaseBytes();
         return Math.max(

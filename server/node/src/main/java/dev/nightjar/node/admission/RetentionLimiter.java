@@ -37,7 +37,7 @@ public final class RetentionLimiter {
         /** Logs the reader and makes it release what it retains, unless the registration is closed. */
         void evict();
 
-        /** Marks a response that its client cannot resume, which has a higher limit for deleted files. */
+        /** Marks a response that its client cannot resume. Such a response may retain more bytes of deleted files. */
         void markNotResumable();
 
         /** Ends the registration. Idempotent. */
@@ -60,7 +60,8 @@ public final class RetentionLimiter {
     /**
      * Evicts the readers above a limit.
      *
-     * @param maxResponseBytes the limit for deleted files that includes the responses that cannot be resumed
+     * @param maxResponseBytes the limit on the deleted files that all readers retain, including the responses that
+     *     cannot be resumed
      * @param deletedBytes the size of all deleted files that are still on disk, across all readers
      */
     void enforce(Retention limit, long maxResponseBytes, long deletedBytes) {
@@ -69,10 +70,11 @@ public final class RetentionLimiter {
     }
 
     /**
-     * Evicts the readers of replaced indexes if those take more than half of the memory that they leave free.
+     * Evicts the readers of replaced indexes if these indexes use more than half as much memory as remains free.
      *
-     * @param heldBytes what the indexes take of one kind of memory
-     * @return how much of that to charge; an excess is about to be freed, and must not make others wait
+     * @param heldBytes how much of one kind of memory the replaced indexes use
+     * @return how much of {@code heldBytes} to charge; the excess is about to be freed, and must not make other
+     *     requests wait
      */
     public long limitReplacedIndexes(long heldBytes, long freeBytes) {
         long limitBytes = Math.max(0, freeBytes / 2);

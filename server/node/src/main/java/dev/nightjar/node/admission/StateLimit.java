@@ -35,8 +35,8 @@ import org.slf4j.LoggerFactory;
  * state is the leases, leased keys and long keys on the heap, and the key index off the heap. Other writes go on.
  *
  * <p>Every member must apply every write, so the smallest limit among the voters counts. If the state outgrows a member
- * that does not vote, that member fails its health checks and is not promoted. Clients do not lower a limit: the pool
- * evicts them when the state needs their memory.
+ * that does not vote, that member fails its health checks and is not promoted. The memory that clients use does not
+ * lower a limit, because the memory pool evicts clients when the state needs their memory.
  *
  * <p>Thread-safe, except for {@link #tick}.
  */

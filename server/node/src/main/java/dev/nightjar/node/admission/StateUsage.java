@@ -18,7 +18,10 @@ public record StateUsage(Resource resource, long bytes, long limitBytes, MemberI
     /** This fraction (1/n) of the heap's limit is kept for root. That of the index is for new revisions of existing keys. */
     static final int RESERVE_DIVISOR = 16;
 
-    /** Writes stop short of a limit by up to their own size, so one counts as reached within this fraction (1/n). */
+    /**
+     * A write that would cross a limit is rejected, so usage stops just below the limit. A limit therefore counts as
+     * reached when less than this fraction (1/n) of it is left.
+     */
     private static final int MARGIN_DIVISOR = 256;
 
     /** Machines of one type differ in their memory by less than this fraction (1/n). */
@@ -29,7 +32,10 @@ public record StateUsage(Resource resource, long bytes, long limitBytes, MemberI
         return bytes > limitBytes / 5 * 4;
     }
 
-    /** Members differ a little, so one with the memory of the voters may be slightly above the limit. */
+    /**
+     * Allows a margin: usage differs a little between members, so a member with as much memory as the voters may be
+     * slightly above the limit.
+     */
     boolean isExceeded() {
         return bytes - limitBytes > limitBytes / RESERVE_DIVISOR;
     }
@@ -47,7 +53,10 @@ public record StateUsage(Resource resource, long bytes, long limitBytes, MemberI
         return bytes > limitBytes - limitBytes / MARGIN_DIVISOR;
     }
 
-    /** Returns whether this limit would soon stop writes that the current one allows. An equal one never does. */
+    /**
+     * Returns whether this limit would soon stop writes that the current one allows. Returns false if the two limits
+     * are about equal.
+     */
     boolean wouldStopWrites(long currentLimitBytes) {
         return isScarce() && limitBytes < currentLimitBytes - currentLimitBytes / TOLERANCE_DIVISOR;
     }
@@ -56,7 +65,10 @@ public record StateUsage(Resource resource, long bytes, long limitBytes, MemberI
         return resource == Resource.HEAP ? ApiError.NO_MEMORY_FOR_LEASES : ApiError.NO_MEMORY_FOR_KEYS;
     }
 
-    /** Names the remedy. It has no commas, which separate the columns of {@code endpoint status}. */
+    /**
+     * Describes the usage and its remedy. The text has no commas, because commas separate the columns of
+     * {@code endpoint status}.
+     */
     String describe() {
         String share = Math.round(100.0 * bytes / limitBytes) + "% of the memory limit of member " + member;
         return resource == Resource.HEAP

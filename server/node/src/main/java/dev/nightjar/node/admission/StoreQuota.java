@@ -204,7 +204,7 @@ public final class StoreQuota implements Proposer.SpaceGuard {
         }
     }
 
-    /** Records that a write waits for a compaction, which readers must then not hold back. */
+    /** Records that a write is waiting for a compaction. Readers must then not delay that compaction. */
     public void onCompactionAwaited() {
         compactionAwaited.set(true);
     }

@@ -289,7 +289,8 @@ public final class EtcdImport implements AutoCloseable {
             throws IOException, UnusableFilesException {
         long startNanos = System.nanoTime();
         Identity identity = new Identity(log.clusterId(), new MemberId(log.memberId()));
-        // The peers of a member that etcdutl has restored may have been restored by Nightjar.
+        // If etcdutl has restored this member, it starts like one that Nightjar has restored, because its peers may
+        // have been restored by Nightjar.
         StartingPoint start = log.restoredMembers().isEmpty()
                 ? StartingPoint.ofImport(new RaftFiles.Origin(log.lastIndex(), log.term()))
                 : StartingPoint.ofRestore(0, System.currentTimeMillis());

@@ -244,8 +244,8 @@ public final class MemberInitializer {
     }
 
     /**
-     * Takes the term of a restored member from the clock again, because another restored store may have served since.
-     * Does nothing after the first start.
+     * Derives the term of a restored member from the clock again, because another restored store may have served
+     * clients since the restore. Does nothing after the first start.
      *
      * @param logDirectory {@code --wal-dir}, or null for the default
      */
@@ -264,8 +264,8 @@ public final class MemberInitializer {
     }
 
     /**
-     * Verifies that a member is empty and can write its files, before it says so to its peers. Discards the files of an
-     * interrupted {@link #bootstrap}.
+     * Verifies that a member is empty and can write its files, before it reports to its peers that it is empty.
+     * Discards the files of an interrupted {@link #bootstrap}.
      *
      * @param logDirectory {@code --wal-dir}, or null for the default
      */
@@ -288,7 +288,8 @@ public final class MemberInitializer {
     }
 
     /**
-     * Empties a removed member by renaming its directory, which replaces an earlier copy. Returns the new path.
+     * Empties a removed member by renaming its directory. A directory that was moved aside earlier is deleted. Returns
+     * the new path.
      *
      * @param logDirectory {@code --wal-dir}, or null for the default
      * @throws UnusableFilesException if the member has files outside that directory, or is running

@@ -26,11 +26,12 @@ import org.jspecify.annotations.Nullable;
  *   forced cluster                 continues      from clock   kept
  * </pre>
  *
- * <p>{@link RevisionBump} decides how far a number is bumped. No procedure changes an ID: as in etcd, they come from the
- * flags or from the existing directory. The peer handshake rejects members with a different history or initial state. But
- * clients such as Patroni take a lower term under the same cluster ID for a stale member, and no file knows the last term
- * of a lost cluster. Each procedure that may lose changes therefore takes its term from the clock, and a restore does so
- * again at its first start. A term that is known to have existed overrules a wrong clock.
+ * <p>{@link RevisionBump} decides how far a number is bumped. No procedure changes an ID: as in etcd, they come from
+ * the flags or from the existing directory. The peer handshake rejects members with a different history or initial
+ * state. But clients such as Patroni treat a member as stale if it reports a lower term under the same cluster ID, and
+ * no file records the last term of a lost cluster. Each procedure that may lose changes therefore takes its term from
+ * the clock, and a restore does so again at its first start. If the clock is wrong, the new term still exceeds the
+ * highest term that is known to have existed.
  *
  * @param origin the entry that stands for the initial state; the same on all members
  * @param minTerm the lower bound of this member's term; members need not agree on it
@@ -47,13 +48,19 @@ public record StartingPoint(
 
     static final StartingPoint NEW_CLUSTER = ofImport(Origin.FIRST);
 
-    /** From 2026 to 2059, two elections a second stay below 2^31. At other times the clock is taken to be wrong. */
+    /**
+     * The term from the clock grows by two per second, and stays below 2^31 from 2026 to 2059. A clock outside this
+     * range is assumed to be wrong.
+     */
     private static final Instant FIRST_TIME = Instant.parse("2026-01-01T00:00:00Z");
 
     private static final Instant END_TIME = Instant.parse("2060-01-01T00:00:00Z");
     private static final long MILLIS_PER_TERM = 500;
 
-    /** Covers the elections of a lost cluster if the clock is behind its last known term by more than this. */
+    /**
+     * Added to the last known term of a lost cluster, to cover its later elections, if the clock is invalid or yields a
+     * term that is more than this far behind.
+     */
     private static final long TERM_MARGIN = 100;
 
     /** Continues after the last entry of a member that has lost nothing. */
@@ -68,17 +75,21 @@ public record StartingPoint(
 
     /**
      * Begins with a state from an archive. The revision is bumped at the first start, because the members must agree on
-     * it, and because another restored store may serve until then.
+     * the new revision, and because another restored store may serve clients until then.
      *
      * @param members the size of the new cluster
      */
     public static StartingPoint ofBackup(Catalog archive, int members, long nowMillis) throws IOException {
         StartingPoint sole = ofBackupNow(archive, nowMillis);
-        // The bump by 1 compacts the history, of which members that have read different bases have different parts.
+        // The bump by 1 compacts the history. Otherwise members that were restored from different bases would hold
+        // different parts of it.
         return new StartingPoint(members == 1 ? sole.origin : Origin.FIRST, sole.minTerm, 0, 1, archive.revisionBump());
     }
 
-    /** Like {@link #ofBackup} for one member, but bumps the revision at once: at start, or to write a snapshot. */
+    /**
+     * Like {@link #ofBackup} for one member, but bumps the revision immediately. Used for a restore at startup, and to
+     * write a snapshot.
+     */
     public static StartingPoint ofBackupNow(Catalog archive, long nowMillis) throws IOException {
         RevisionBump bump = archive.revisionBump();
         long revision = bump.next(nowMillis);

@@ -26,7 +26,10 @@ import org.jspecify.annotations.Nullable;
  */
 public record Volume(Path dataDir, @Nullable Path logDirectory) {
 
-    /** Exists while {@code --force-new-cluster} stays set after it was handled. It outlasts a member that is moved aside. */
+    /**
+     * Exists while {@code --force-new-cluster} stays set after it was handled. The file remains when the member's
+     * directory is moved aside.
+     */
     static final String FORCE_MARKER = "force-new-cluster.done";
 
     /** Bounds the search for other data, so that a large volume does not delay the start. */
@@ -35,7 +38,7 @@ public record Volume(Path dataDir, @Nullable Path logDirectory) {
     private static final int MAX_ENTRIES = 2000;
 
     /**
-     * The end of a member's log, all of which a forced cluster commits.
+     * The end of a member's log. {@code --force-new-cluster} commits all entries up to this position.
      *
      * @param revision the last revision that is known to be applied
      */

@@ -34,8 +34,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Admits only the members of this member's history as peers, and stops this member if it has lost its data or was left
- * behind by a recovery. Thread-safe.
+ * Admits only members that share this member's history as peers, and stops this member if it has lost its data or was
+ * left behind by a recovery. Thread-safe.
  *
  * <p>IDs derive from flags, so they do not identify a history. Both ends of every connection therefore exchange a hello
  * before any request, and durably record a new peer before Raft uses the connection. This needs neither a leader nor a
@@ -43,20 +43,23 @@ import org.slf4j.LoggerFactory;
  * the fault is evidently its own:
  *
  * <ul>
- *   <li>Another member knows it from another data directory or a later run, and that member is not the stale one: it
- *       has applied this member's latest term, or this member has never had a leader.
- *   <li>Its history has forked from that of a voter that has a leader, while it has no other leader itself.
- *   <li>It has no leader, and at least half of its voters have one in a conflicting history. Until a restored
- *       member has had a leader, survivors of the old cluster count even without one.
- *   <li>It has no peer on its side, and two voters that have a leader know it from another data directory. This is a
- *       wiped member whose flags name none of the current members. One voter suffices while its store is unused.
+ *   <li>Another member has seen this member with a different data directory or in a later run, and the other member is
+ *       not the stale one: it has applied this member's latest term, or this member has never had a leader.
+ *   <li>This member's history has forked from that of a voter that has a leader, and this member has either no leader
+ *       or that voter as its leader.
+ *   <li>This member has no leader, and at least half of its voters have a leader in a conflicting history. Until a
+ *       restored member has had a leader, survivors of the old cluster count even if they have no leader.
+ *   <li>This member has never had a leader or is its cluster's only voter, and two voters that have a leader have seen
+ *       it with a different data directory. This is a wiped member whose flags name none of the current members. One
+ *       voter suffices if this member is the only member of its cluster and its store is unused.
  * </ul>
  *
- * <p>A member whose disk is stalled must still take heartbeats and relay lease renewals. A connection therefore waits only
- * for the record of its own peer's data directory. Queries carry neither votes nor entries, and do not wait at all.
+ * <p>A member whose disk is stalled must still accept heartbeats and relay lease renewals. A connection therefore waits
+ * only until the data directory of its own peer is durably recorded. Queries carry neither votes nor entries, and do
+ * not wait at all.
  *
- * <p>The local membership may be stale. A member without a leader therefore takes Raft messages, and nothing else, from
- * an unknown peer that knows a data directory of this history.
+ * <p>The local membership may be stale. A member without a leader therefore accepts Raft messages, and nothing else,
+ * from an unknown peer that knows a data directory of this history.
  */
 public final class IdentityCheck implements Handshake {
     private static final Logger LOG = LoggerFactory.getLogger(IdentityCheck.class);
@@ -121,7 +124,7 @@ public final class IdentityCheck implements Handshake {
     @GuardedBy("this")
     private final Set<Long> rejected = new HashSet<>();
 
-    /** By member ID, the write of a newly recorded incarnation. Completed ones are dropped. */
+    /** The pending disk writes of newly recorded incarnations, by member ID. Completed writes are removed. */
     @GuardedBy("this")
     private final Map<Long, CompletableFuture<Void>> pendingSaves = new HashMap<>();
 

@@ -49,8 +49,8 @@ public final class AutoCompaction {
      *
      * @param clock the time that a new revision would get
      * @param newestMillis the time of the newest revision
-     * @param find looks up the revision that was current one retention before a time, on a thread that may wait for the
-     *     disk
+     * @param find looks up the revision that was current one retention period before a given time, on a thread that may
+     *     wait for the disk
      */
     public record StoredTimes(
             LongSupplier clock,
@@ -157,8 +157,8 @@ public final class AutoCompaction {
      * period or hour, whichever is shorter. The revision is sampled ten times per compaction interval.
      *
      * <p>The stored times stand in for the samples from before this member started. They are not used later, because a
-     * step of the wall clock would then compact history early. For the same reason, the time between the newest revision
-     * and the start does not count.
+     * step of the wall clock would then compact history early. For the same reason, the time between the newest
+     * revision and this member's start does not count toward the retention period.
      */
     private final class PeriodicPolicy implements Policy {
         private static final long MAX_INTERVAL_NANOS = TimeUnit.HOURS.toNanos(1);

@@ -51,8 +51,8 @@ public final class CompactionWaiters {
     }
 
     /**
-     * Counts an attempt to compact that reads have blocked, and completes the waiters that have seen too many. As in
-     * etcd, a slow reader neither loses its response nor keeps the compaction from returning.
+     * Counts an attempt to compact that reads have blocked, and completes the waiters that have seen too many such
+     * attempts. As in etcd, a slow reader neither loses its response nor keeps the compaction from returning.
      */
     void onBlocked() {
         waiters.forEach(waiter -> waiter.blockedAttempts++);

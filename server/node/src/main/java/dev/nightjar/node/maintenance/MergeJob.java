@@ -29,7 +29,10 @@ final class MergeJob {
     /** The retry delay for a merge that found the disk full. */
     private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** The longest wait of the apply thread per batch, which is short enough for reads. */
+    /**
+     * The longest time that a write stall blocks the apply thread per batch. It is short, so that reads can still be
+     * served.
+     */
     private static final long MAX_WRITE_STALL_MILLIS = 100;
 
     static final int MAX_WAITERS = 100;

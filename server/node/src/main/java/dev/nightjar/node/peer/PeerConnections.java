@@ -164,7 +164,7 @@ public final class PeerConnections implements PeerNetwork {
     }
 
     /**
-     * Lets a member without a cluster learn who dials it. Each call is rejected.
+     * Lets a member without a cluster learn which peers connect to it. Each call is rejected.
      *
      * @param callers receives the peer URLs that a caller advertises, on an event loop
      */

@@ -37,9 +37,9 @@ import org.jspecify.annotations.Nullable;
  * #sendOneWay}, {@link #peerClockMillis} and {@link #openSinceNanos} are thread-safe; everything else is confined to the
  * peer event loop.
  *
- * <p>Requests normally use a connection that this member dials. Reconnects use exponential backoff, during which requests
- * fail immediately. If dialing does not succeed although the peer is connected, the link <em>falls back</em>: it asks the
- * peer to dial, and uses the accepted connection until its own works again.
+ * <p>Requests normally use a connection that this member dials. Reconnects use exponential backoff, during which
+ * requests fail immediately. If dialing does not succeed although the peer is connected, the link <em>falls back</em>:
+ * it asks the peer to dial, and uses the accepted connection until its own connection works again.
  *
  * <p>A request times out only while the link makes no progress: no chunk of a message arrives at either end, and the
  * oldest request gets no response.

@@ -40,7 +40,7 @@ final class PeerProtocol {
     static final byte OK = 0;
     static final byte REJECTED = 1;
 
-    /** Not read here. Release 0.3.0 needs it to use the read barrier and to record times. */
+    /** This release only sends the value. Release 0.3.0 needs it to use the read barrier and to record times. */
     private static final byte MINOR_VERSION = 2;
 
     /** The ID of a request that needs no response. */
@@ -78,7 +78,7 @@ final class PeerProtocol {
     private static final String URLS_HEADER = "nightjar-peer-urls";
     private static final String HELLO_HEADER = "nightjar-hello";
 
-    /** Not read here. Release 0.3.0 rejects a stream without it. */
+    /** This release only sends the header. Release 0.3.0 rejects a stream without it. */
     private static final String DUPLEX_HEADER = "nightjar-duplex";
 
     static final int GRPC_PREFIX_BYTES = 5;

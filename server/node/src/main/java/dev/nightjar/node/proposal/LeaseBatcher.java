@@ -25,21 +25,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends the lease requests of one event loop to the leader in batches, and repeats them until they have a result or time
- * out. Confined to that event loop. Callers bound the number of their requests, by memory.
+ * Sends the lease requests of one event loop to the leader in batches, and repeats them until they have a result or
+ * time out. Confined to that event loop. Callers limit the number of their requests by charging memory for each.
  *
- * <p>The requests that arrive while a batch is in flight form the next. That follows on the response, or after an
- * interval. A request that the leader cannot serve yet leaves its batch, so that it delays no other.
+ * <p>The requests that arrive while a batch is in flight form the next batch, which is sent when the response arrives
+ * or after an interval. A request that the leader cannot serve yet leaves its batch, so that it does not delay the
+ * other requests.
  */
 public final class LeaseBatcher {
     private static final Logger LOG = LoggerFactory.getLogger(LeaseBatcher.class);
 
     static final int MAX_BATCH_LEASES = 1000;
 
-    /** Enough for a round trip and a barrier that take a second together. */
+    /** The limit on batches in flight. It is enough even if a round trip and a barrier together take a second. */
     static final int MAX_BATCHES = 10;
 
-    /** How often a batch looks for the leader. */
+    /** How often a batch without a response is sent again to the members that may be the leader. */
     static final long INTERVAL_MILLIS = 100;
 
     private static final long MAX_BACKOFF_MILLIS = 500;
@@ -71,7 +72,10 @@ public final class LeaseBatcher {
     private static final class Batch {
         final List<Request> requests = new ArrayList<>();
 
-        /** The members whose response is awaited. It counts however late it is. */
+        /**
+         * The members whose response is awaited. A response is accepted however late it arrives, as long as the batch
+         * is in flight.
+         */
         final Set<MemberId> asked = new HashSet<>();
 
         @Nullable

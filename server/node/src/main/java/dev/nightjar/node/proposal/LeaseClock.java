@@ -9,9 +9,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * Measures the time that counts against leases, which excludes the time in which this member could not be reached: before
- * it accepts clients, after it has stopped to, and while its process is paused. A clock that runs slow is always safe; see
- * {@link dev.nightjar.state.lease.Lessor}. Thread-safe.
+ * Measures the time that counts against leases, which excludes the time in which this member could not be reached:
+ * before it accepts clients, after it has stopped accepting them, and while its process is paused. A clock that runs
+ * slow is always safe; see {@link dev.nightjar.state.lease.Lessor}. Thread-safe.
  */
 public final class LeaseClock {
     /** The leader reads the clock on every tick, so a longer time between two readings is a pause. */

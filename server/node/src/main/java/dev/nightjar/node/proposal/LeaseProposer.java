@@ -76,7 +76,8 @@ public final class LeaseProposer {
         if (now == null || barrierInFlight) {
             return;
         }
-        // A leader without a quorum receives no forwarded renewals, but its entries can be committed after an election.
+        // Confirm leadership before proposing expiries. A leader without a quorum receives no forwarded renewals, but
+        // its entries could still be committed after an election.
         barrierInFlight = true;
         Supervisor.observe(barrier.apply(now.term())
                 .handle((_, failure) -> failure == null)
@@ -90,7 +91,7 @@ public final class LeaseProposer {
                         ticker));
     }
 
-    /** Logs waiting renewals ahead of the next tick. Thread-safe. */
+    /** Proposes the waiting renewals to the Raft log without waiting for the next tick. Thread-safe. */
     public void wake() {
         if (!woken.getAndSet(true)) {
             ticker.execute(() -> {

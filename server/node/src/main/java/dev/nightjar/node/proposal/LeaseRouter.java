@@ -22,8 +22,8 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 
 /**
- * Takes the requests that depend on deadlines to the leader, and serves them there. Neither side uses its disk or apply
- * thread. Thread-safe.
+ * Forwards the requests that depend on lease deadlines to the leader, and serves them there. Neither side uses its disk
+ * or apply thread. Thread-safe.
  *
  * <p>The leader confirms its role for each request, and requests can be repeated, so it is safe to ask any member. A
  * member with a stalled disk does not learn of elections, and finds the leader by asking all voters.

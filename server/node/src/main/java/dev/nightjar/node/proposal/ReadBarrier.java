@@ -61,7 +61,10 @@ public final class ReadBarrier {
         source = newSource;
     }
 
-    /** Like {@link #await(Executor, Consumer)}, for a read of keys. On a standby, that must also see the source's writes. */
+    /**
+     * Like {@link #await(Executor, Consumer)}, for a read of keys. On a standby, such a read must also see the source's
+     * writes.
+     */
     public void awaitKeys(Executor eventLoop, Consumer<@Nullable ApiError> callback) {
         Source standby = source;
         if (standby == null || !standby.isActive()) {

@@ -33,7 +33,10 @@ public record StandbyHost(
         LongSupplier clock)
         implements LocalCluster {
 
-    /** A snapshot takes space in the log, as a staged file, and in the store, besides the download. */
+    /**
+     * Besides the downloaded file, a snapshot needs disk space three times: in the Raft log, as a staged file, and in
+     * the store.
+     */
     private static final int SNAPSHOT_COPIES = 3;
 
     @Override

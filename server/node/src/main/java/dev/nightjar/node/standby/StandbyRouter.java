@@ -59,7 +59,10 @@ public final class StandbyRouter implements ReadBarrier.Source {
     private final TaskRunner tasks;
     private final Duration requestTimeout;
 
-    /** The catch-up in progress, which may have begun before a read did, and the one that all later reads share. */
+    /**
+     * Whether a catch-up is in progress. A read cannot use a catch-up that began before it, so all reads that arrive
+     * meanwhile share the next one.
+     */
     @GuardedBy("this")
     private boolean catchingUp;
 

@@ -79,10 +79,15 @@ public final class MaintenanceServer implements MethodRegistry.Service {
     /** Each snapshot reads the whole store twice. */
     private static final int MAX_CONCURRENT_SNAPSHOTS = 4;
 
-    /** etcd reports a failed transfer only at the caller's deadline, so callers retry without a delay of their own. */
+    /**
+     * Delays the error of a failed leadership transfer. etcd reports that error only at the caller's deadline, so
+     * callers retry without a delay of their own.
+     */
     private static final long FAILED_TRANSFER_DELAY_MILLIS = 1000;
 
-    /** Adds warnings to the errors of a status. They are optional because Cluster API takes any error for a failure. */
+    /**
+     * Adds warnings to the errors of a status. Warnings are opt-in because Cluster API treats any error as a failure.
+     */
     private static final String WARNINGS_HEADER = "nightjar-warnings";
 
     /** Selects log indexes instead of {@link RaftIndex}. A standby recognizes a restored source by its shorter log. */
@@ -157,7 +162,8 @@ public final class MaintenanceServer implements MethodRegistry.Service {
     private StatusResponse status(boolean wantsWarnings, boolean wantsLogIndex) {
         ConsensusStatus status = raft.status();
         LongUnaryOperator index = logIndex -> wantsLogIndex ? logIndex : RaftIndex.reported(logIndex, reads.store());
-        // The store advances meanwhile, so the values are read in ascending order.
+        // The store advances meanwhile, so the values are read from lowest to highest: revision, applied index,
+        // committed index.
         ResponseHeader header = header();
         long applied = index.applyAsLong(status.appliedIndex());
         long committed = index.applyAsLong(status.committedIndex());

@@ -178,8 +178,8 @@ public final class KvServer implements MethodRegistry.Service {
                     .invalid(invalid);
         }
         if (invalid == null && !call.isPermitted(permissions -> permissions.check(request))) {
-            // The estimates below are too costly for a denied caller. The parsed form is too large to keep while it
-            // waits.
+            // The estimates below are too costly to compute for a denied caller. The parsed transaction is too large to
+            // keep while the request waits, so it is parsed again.
             return Request.of(() -> call.handle(Unpooled.wrappedBuffer(body)))
                     .bytes(message.readableBytes())
                     .permission(permissions -> permissions.check(parseTxn(body)));
@@ -360,7 +360,9 @@ public final class KvServer implements MethodRegistry.Service {
         return query.revision() > 0 ? reads.store().publishedRevision() : readRevision;
     }
 
-    /** Runs a read, maps its exceptions to error responses, and records its latency unless it is too large. */
+    /**
+     * Runs a read, maps its exceptions to error responses, and records its latency unless the response is too large.
+     */
     private ReadResult observeRange(UnaryCall call, Supplier<ReadResult> read) {
         long startNanos = System.nanoTime();
         Status failure;

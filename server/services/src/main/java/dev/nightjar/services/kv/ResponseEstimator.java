@@ -58,7 +58,7 @@ final class ResponseEstimator {
     }
 
     private ResponseSize toSize(long bytes) {
-        // A command copies a small response without regard to its reservation.
+        // The minimum covers a small response, which a command copies however much memory the call has reserved.
         return ResponseSize.chunked(CallAccount.SMALL_BYTES, Math.min(bytes, LARGE_BYTES), maxCursorBytes);
     }
 

@@ -40,7 +40,10 @@ final class KeepAliveStream implements RawCall.Listener {
     /** Reading pauses while this many responses are queued. */
     private static final int MAX_PENDING = 1000;
 
-    /** A response waits for earlier ones for a quarter of its TTL, and at most this long. */
+    /**
+     * A response waits for earlier responses for a quarter of its lease's TTL, but at most this long. It is then sent
+     * out of order.
+     */
     private static final long MAX_ORDER_WAIT_MILLIS = 2000;
 
     /** The heap of a pending renewal with its barrier or timer. */

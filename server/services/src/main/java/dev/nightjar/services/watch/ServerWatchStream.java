@@ -51,7 +51,10 @@ import org.slf4j.LoggerFactory;
  * served, up to a limit, so that their responses cannot accumulate either.
  */
 final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMemory {
-    /** Requests that are served until the client reads again; the size of etcd's channel for control responses. */
+    /**
+     * How many requests are served while the client is not reading responses. This is the size of etcd's channel for
+     * control responses.
+     */
     static final int MAX_REQUESTS_WHILE_BLOCKED = 128;
 
     /** The buffer is flushed at this size, while it is still in the CPU cache. */

@@ -250,7 +250,7 @@ public final class Applier {
         standby.onInstalled();
     }
 
-    /** Returns whether the state includes a file outside the store, so that no Raft snapshot can be taken now. */
+    /** Returns whether the state includes a file outside the store, in which case no Raft snapshot can be taken now. */
     public boolean isStaging() {
         return registries.standby().staged() != null;
     }

@@ -40,10 +40,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Numbers are big-endian. Member and number are the {@link EntryOrigin}. {@link CommandType} describes the bodies.
  *
- * <p>The leader sets the time, in milliseconds since the Unix epoch. Format 2 has neither time nor authors. It is
- * used for the entry of {@code --force-new-cluster}, and by release 0.3.0 until it has applied an entry with a time.
- * Format 3, also of that release, differs from 4 only in that it does not start the history digest: members must start
- * it at the same entry, however much of the log they had applied before their upgrade.
+ * <p>The leader sets the time, in milliseconds since the Unix epoch. Format 2 has neither time nor authors. It is used
+ * for the entry of {@code --force-new-cluster}, and by release 0.3.0 until it has applied an entry with a time. Format
+ * 3, also of that release, differs from 4 only in that it does not start the history digest: all members must start the
+ * digest at the same entry, regardless of how much of the log they had applied before their upgrade.
  */
 public final class CommandCodec {
     private static final byte FORMAT_WITHOUT_TIME = 2;

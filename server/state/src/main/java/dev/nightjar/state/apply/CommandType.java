@@ -27,7 +27,7 @@ public enum CommandType {
     LEASE_REVOKE(8, "LeaseRevoke"),
     /** Body: {@link LeaseCommand}; revokes an expired lease. */
     LEASE_EXPIRE(9, "LeaseRevoke"),
-    /** Body: {@link LeaseRenewals}; of long leases only, except in the logs of release 0.3.0. */
+    /** Body: {@link LeaseRenewals}; it contains only long leases, except in the logs of release 0.3.0. */
     LEASE_RENEW(10, "LeaseCheckpoint"),
     /** Body: {@link LeaseCommand}; checkpoints the lease clock. */
     LEASE_CLOCK(11, "LeaseCheckpoint"),

@@ -29,7 +29,8 @@ public final class InitialState {
         KvHash keys = store.computeHash(0, () -> false);
         int sum = HistoryDigest.afterRaise(
                 HistoryDigest.afterRaise(HistoryDigest.of(keys.hash()), keys.revision()), keys.compactedRevision());
-        // A sum, because leases have no order. The cluster ID covers the members, and times are only labels.
+        // Row digests are summed, because leases have no order. Members are skipped because the cluster ID covers them,
+        // and times because they are only labels.
         for (Iterator<Row> rows = store.rows(); rows.hasNext(); ) {
             Row row = rows.next();
             if (row.type() != RowTypes.MEMBER
@@ -44,15 +45,18 @@ public final class InitialState {
                 ByteBuffer.allocate(Integer.BYTES).putInt(HistoryDigest.of(sum)).array());
     }
 
-    /** Returns that digest, which later members receive with their first snapshot, or {@link HistoryDigest#NONE}. */
+    /**
+     * Returns the digest that {@link #recordDigest} has stored, or {@link HistoryDigest#NONE}. Members that join later
+     * receive it with their first snapshot.
+     */
     public static int digest(StoreReader store) {
         byte[] row = store.row(RowTypes.INITIAL_DIGEST, ID);
         return row == null ? HistoryDigest.NONE : ByteBuffer.wrap(row).getInt();
     }
 
     /**
-     * Leaves the bump of the revision to a log entry. Members cannot agree on it before they have a log, because each has
-     * read the backup at another time. For the same reason, this row may differ between them.
+     * Defers the revision bump to a log entry. Members cannot agree on the new revision before they have a log, because
+     * each has read the backup at a different time. For the same reason, this row may differ between them.
      */
     public static void deferBump(StoreWriter store, RevisionBump bump) {
         ByteBuffer body = ByteBuffer.allocate(4 * Long.BYTES)
@@ -76,7 +80,7 @@ public final class InitialState {
     /**
      * Carries out the deferred bump, unless another member's proposal has done that.
      *
-     * @return whether the revision was raised; the caller must then compact the earlier ones
+     * @return whether the revision was bumped; the caller must then compact the earlier revisions
      */
     static boolean bump(StoreWriter store, long revision) {
         if (store.row(RowTypes.PENDING_BUMP, ID) == null) {
@@ -92,7 +96,7 @@ public final class InitialState {
      *
      * @param nonce the random number of that entry
      * @param millis its time
-     * @return whether the revision was raised, as in a store that release 0.4.0 has restored
+     * @return whether the revision was bumped, which happens in a store that was restored by release 0.4.0
      */
     static boolean start(StoreWriter store, long nonce, long millis) {
         store.setDigest(HistoryDigest.of(Long.hashCode(nonce)));

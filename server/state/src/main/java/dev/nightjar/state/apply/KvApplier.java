@@ -193,8 +193,9 @@ final class KvApplier {
     }
 
     /**
-     * Returns null if the events of a standby's source are the next revision, and continue the histories of their keys.
-     * etcd lets some transactions change a key twice, and then only the first change can be checked.
+     * Checks that events from a standby's source form the next revision and follow from the current versions of their
+     * keys. Returns null if they do, and otherwise the error. etcd lets some transactions change a key twice, and then
+     * only the first change can be checked.
      */
     @Nullable
     ApiError checkCopy(Iterable<Event> events) {

@@ -14,7 +14,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
-/** A member's files for what a standby transfers in several log entries. Confined to the apply thread. */
+/** A member's files for data that a standby transfers in several log entries. Confined to the apply thread. */
 public interface StagingArea {
 
     /** Durably appends to a file. A replay of the log may repeat this. */
@@ -31,7 +31,7 @@ public interface StagingArea {
      */
     Path restore(StagedFile file, StoreWriter current, Entry command) throws IOException;
 
-    /** Deletes everything but one file, if that is not null. */
+    /** Deletes all files except {@code file}, or all of them if it is null. */
     void retainOnly(@Nullable StagedFile file) throws IOException;
 
     /** The log entry that completes a staged snapshot. */

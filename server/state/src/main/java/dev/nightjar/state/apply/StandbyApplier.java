@@ -36,8 +36,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Applies the commands of a standby. Confined to the apply thread.
  *
- * <p>Each command names what it builds on and fails otherwise, so a leader can have several in flight. A snapshot, or a
- * revision that is too large for an entry, is first staged in a file on every member and then takes effect as a whole.
+ * <p>Each command identifies the state that it builds on, and fails if the actual state differs. A leader can therefore
+ * have several commands in flight. A snapshot, or a revision that is too large for an entry, is first staged in a file
+ * on every member and then takes effect as a whole.
  */
 final class StandbyApplier {
 
@@ -55,7 +56,7 @@ final class StandbyApplier {
     /** Whether the staging area may have files that are no longer needed, as it may after a restart. */
     private boolean hasGarbage = true;
 
-    /** The changes of the store that watchers must learn of. */
+    /** The operations on the store that watchers must be told about. */
     interface Target {
 
         /** Returns null, or why the revision cannot be compacted. */
@@ -76,8 +77,8 @@ final class StandbyApplier {
     }
 
     /**
-     * Returns null, or why the command has failed. That is {@link ApiError#KEY_NOT_FOUND} if an event does not continue
-     * the history of its key.
+     * Returns null, or why the command has failed. The error is {@link ApiError#KEY_NOT_FOUND} if an event does not
+     * follow from the current version of its key.
      *
      * @throws UncheckedIOException if the staging area has failed
      */
@@ -195,7 +196,7 @@ final class StandbyApplier {
         return null;
     }
 
-    /** Makes a change of rows that belong into a backup. It cannot fail. */
+    /** Applies a change to rows that are included in backups. Always returns null, because the change cannot fail. */
     private @Nullable ApiError changeRows(long millis, Runnable change) {
         store.setRowTime(millis);
         change.run();
@@ -240,7 +241,9 @@ final class StandbyApplier {
         return null;
     }
 
-    /** Returns the staged file, unless a chunk of it has failed. */
+    /**
+     * Removes and returns the staged file, or returns null if it is missing or incomplete because a chunk has failed.
+     */
     private @Nullable StagedFile takeStaged(long expectedBytes) {
         StagedFile file = standby.staged();
         var _ = unstage();
@@ -280,7 +283,8 @@ final class StandbyApplier {
     }
 
     private @Nullable ApiError install(StagingArea.Entry entry) throws IOException {
-        // The row stays in this store, because a crash before the switch repeats the entry.
+        // The staged file's row stays in the old store, because the entry is replayed after a crash before the switch
+        // to the new store.
         StagedFile file = standby.staged();
         if (file == null || file.bytes() != entry.snapshot().getBytes()) {
             return WRONG_STATE;
@@ -289,7 +293,9 @@ final class StandbyApplier {
         return null;
     }
 
-    /** Call after a snapshot was installed, which has no staged file. */
+    /**
+     * Call after a snapshot was installed. A snapshot never includes a staged file, so any such file is now garbage.
+     */
     void onInstalled() {
         hasGarbage = true;
     }

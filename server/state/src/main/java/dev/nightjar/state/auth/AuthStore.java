@@ -93,8 +93,8 @@ public final class AuthStore {
     }
 
     /**
-     * Makes a standby's auth state equal to that of its source, and revokes tokens as the single changes would have. The
-     * revision increases, to at least the source's, unless nothing differs.
+     * Makes a standby's auth state equal to that of its source, and revokes the tokens that the individual changes
+     * would have revoked. The revision increases, to at least the source's, unless nothing differs.
      */
     public void replace(AuthSnapshot source) {
         AuthSnapshot current = view.snapshot();
@@ -120,7 +120,7 @@ public final class AuthStore {
         }
     }
 
-    /** Returns the users that were removed or have another password. */
+    /** Returns the users that were removed or whose password has changed. */
     private List<String> replaceUsers(List<User> next, long revision) {
         List<String> invalidated = new ArrayList<>();
         Set<String> removed = new LinkedHashSet<>(users.names());

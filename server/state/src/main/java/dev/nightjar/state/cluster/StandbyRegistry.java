@@ -88,7 +88,10 @@ public final class StandbyRegistry {
         state = next;
     }
 
-    /** Returns the file that is being staged, or null. No Raft snapshot may be taken meanwhile, as it would lack it. */
+    /**
+     * Returns the file that is being staged, or null. No Raft snapshot may be taken meanwhile, because the snapshot
+     * would not include the file.
+     */
     public @Nullable StagedFile staged() {
         return staged;
     }

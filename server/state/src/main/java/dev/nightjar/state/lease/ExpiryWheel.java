@@ -72,7 +72,7 @@ final class ExpiryWheel {
         }
     }
 
-    /** Skips empty slots, and returns whether one up to the given time holds a lease. */
+    /** Skips empty slots, and returns whether any slot up to the given time holds a lease. */
     boolean isDue(long nowMillis) {
         long last = nowMillis / SLOT_MILLIS;
         for (next = Math.max(next, last - SLOTS + 1); next <= last; next++) {
@@ -85,7 +85,7 @@ final class ExpiryWheel {
     }
 
     /**
-     * Moves expired leases from the wheel to the list, until that has {@code maxExpired} elements.
+     * Moves expired leases from the wheel to the list, until the list has {@code maxExpired} elements.
      *
      * @return true if the call has reached {@link #MAX_CHECKS_PER_CALL} and should be repeated
      */

@@ -22,7 +22,7 @@ public final class Lease {
 
     private static final int EMPTY_SET_BYTES = 144;
 
-    /** Up to this TTL, a lease restarts with each leader, and neither its renewals nor its age are logged. */
+    /** Up to this TTL, a lease's TTL restarts with each new leader, and neither its renewals nor its age are logged. */
     private static final long MAX_SHORT_TTL_SECONDS = 300;
 
     /** The deadline once the expiry is decided. */

@@ -29,8 +29,9 @@ import org.jspecify.annotations.Nullable;
  * highest timestamp in the log, and which never runs faster than real time.
  *
  * <p>A lease lives at least its TTL from when an acknowledged renewal was sent, and no renewal succeeds after a
- * revocation was acknowledged or the expiry was decided. A decision that is never committed lapses with its term. This
- * holds however slow any thread, disk or message is. The leader of term T follows these rules:
+ * revocation was acknowledged or the expiry was decided. An expiry decision that is never committed is void once its
+ * term ends. These guarantees hold however slow any thread, disk or message is. The leader of term T follows these
+ * rules:
  *
  * <ol>
  *   <li>It serves leases only after it has applied all entries of earlier terms.
@@ -40,8 +41,8 @@ import org.jspecify.annotations.Nullable;
  *       shows to have been uncommitted, and thus unacknowledged.
  *   <li>It decides an expiry only after the deadline, and then renews that lease no more.
  *   <li>It appends an expiry in T or not at all.
- *   <li>An expiry names the timestamp R of the lease's last entry, and has no effect on a lease with another. It is
- *       decided only while the clock is past R and no revocation is in flight.
+ *   <li>An expiry names the timestamp R of the lease's last entry, and has no effect on a lease with a different
+ *       timestamp. It is decided only while the clock is past R and no revocation is in flight.
  *   <li>It acknowledges the renewal of a long lease only while its clock is at most R + {@link #UNRECORDED_MILLIS}.
  *       Otherwise it logs the renewal first.
  * </ol>
@@ -50,9 +51,11 @@ import org.jspecify.annotations.Nullable;
  * show that no expiry ends the lease within its TTL:
  *
  * <ul>
- *   <li>One of an earlier term precedes the entries of T (5), so it was applied before the renewal or never is (1).
- *   <li>One of T was decided after the renewal and thus after the new deadline (4), unless it was meant for an earlier
- *       lease with this ID. But the grant was then stamped after that decision, and so with another R (6).
+ *   <li>An expiry from an earlier term precedes the entries of T (5), so it was applied before the renewal or is never
+ *       applied (1).
+ *   <li>An expiry from T was decided after the renewal and thus after the new deadline (4), unless it was meant for an
+ *       earlier lease with this ID. In that case the current lease's grant was stamped after the decision, so it has a
+ *       different R (6).
  *   <li>A later leader was elected after the renewal was sent (2). It gives the lease its full TTL, or, if the lease is
  *       long, at least until R + {@link #UNRECORDED_MILLIS} + TTL. By rule 7 that is a TTL after the renewal, or more.
  * </ul>
@@ -70,28 +73,40 @@ public final class Lessor {
     /** The result for a request that must be repeated, because it depends on an entry in flight or the term has ended. */
     public static final long RETRY = -2;
 
-    /** How long after its last entry a long lease is renewed from memory. A new leader adds this to the deadline. */
+    /**
+     * For this long after its last log entry, a long lease is renewed only in memory. A new leader adds this to the
+     * deadline.
+     */
     static final long UNRECORDED_MILLIS = 150_000;
 
-    /** How often the clock is logged while long leases exist. With the above, they gain five minutes by an election. */
+    /**
+     * How often the clock is logged while long leases exist. Together with {@link #UNRECORDED_MILLIS}, this means that
+     * an election can extend a long lease by five minutes.
+     */
     private static final long CHECKPOINT_INTERVAL_MILLIS = 150_000;
 
     /**
-     * A leader that inherits long leases starts with this interval, and lets it grow as a quarter of its term so far.
-     * They would otherwise not age in short terms.
+     * A leader that inherits long leases starts with this checkpoint interval, which then grows to a quarter of the
+     * time for which it has led. Otherwise long leases would not age during short terms.
      */
     private static final long MIN_CHECKPOINT_INTERVAL_MILLIS = 5000;
 
-    /** The least that an election leaves a long lease within its TTL, however late its client renews. */
+    /**
+     * The minimum time that a long lease has left after an election, even if its client renews just before the TTL
+     * ends.
+     */
     private static final long RECONNECT_MILLIS = 60_000;
 
-    /** Limits the renewals that wait to be logged, and thus their entry. Others are added when they are repeated. */
+    /**
+     * Limits the number of renewals that wait to be logged, and thus the size of their log entry. Further renewals are
+     * added when they are retried.
+     */
     private static final int MAX_UNRECORDED_RENEWALS = 4096;
 
     /** The clock of a restored store. It exceeds every TTL, so that a partly elapsed lease has a positive timestamp. */
     private static final long RESTORED_MILLIS = 11_000_000_000_000L;
 
-    /** The TTL of a held lease until its own is known. Few are longer. */
+    /** The TTL assumed for a held lease until its real TTL is known. Few leases have a longer TTL. */
     private static final long UNKNOWN_TTL_SECONDS = 3600;
 
     /** Above what the API grants, and low enough for the lease clock. */
@@ -111,7 +126,10 @@ public final class Lessor {
     /** The leases that the current batch has granted. Confined to the apply thread. */
     private final List<Lease> granted = new ArrayList<>();
 
-    /** Guarded by the monitor on the leader, and otherwise confined to the apply thread; so are the deadlines. */
+    /**
+     * The wheel and the lease deadlines are guarded by the monitor on the leader, and confined to the apply thread on
+     * other members.
+     */
     private final ExpiryWheel wheel = new ExpiryWheel();
 
     @GuardedBy("this")
@@ -231,18 +249,22 @@ public final class Lessor {
         return leases.heldCount();
     }
 
-    /** Returns how many of those have an {@linkplain Lease#hasUnknownTtl unknown TTL}. */
+    /** Returns how many held leases have an {@linkplain Lease#hasUnknownTtl unknown TTL}. */
     public long unknownTtlCount() {
         return leases.unknownTtlCount();
     }
 
-    /** Returns the time that a new leader or a restore would leave a lease. Depends only on the applied entries. */
+    /**
+     * Returns the remaining time that a lease would have under a new leader or after a restore. Depends only on the
+     * applied entries.
+     */
     public long checkpointedMillis(Lease lease) {
         if (!lease.isLong() || lease.isHeld()) {
             return lease.ttlMillis();
         }
         long remaining = lease.recordedMillis() + UNRECORDED_MILLIS + lease.ttlMillis() - loggedMillis;
-        // Overdue time is taken from the minimum, or frequent elections would keep the lease for ever.
+        // The time by which a lease is overdue is subtracted from the minimum; otherwise frequent elections would keep
+        // the lease alive forever.
         return remaining < 0
                 ? Math.max(0, RECONNECT_MILLIS + remaining)
                 : Math.clamp(remaining, RECONNECT_MILLIS, lease.ttlMillis());
@@ -306,7 +328,10 @@ public final class Lessor {
         return mayBeRemoved(current, barrier, id) ? RETRY : Math.clamp(remainingMillis / 1000, 0, lease.ttlSeconds());
     }
 
-    /** A removal counts too, because a client that learns of it expects to find the keys deleted. */
+    /**
+     * Returns the result for a lease that was not found. A removal in flight requires a retry, as a grant does, because
+     * a client that learns of the removal expects the keys to be deleted.
+     */
     private static long missing(@Nullable Leadership current, long id) {
         return current == null || current.grants.containsKey(id) || current.removals.containsKey(id)
                 ? RETRY
@@ -383,7 +408,7 @@ public final class Lessor {
         return more;
     }
 
-    /** Lets a lease whose expiry has failed be taken again, if it still exists. */
+    /** Makes a lease available to {@link #takeExpired} again after its expiry has failed, if the lease still exists. */
     public synchronized void requeue(Lease lease) {
         if (leadership != null && leases.find(lease.id()) == lease) {
             wheel.add(lease);
@@ -404,7 +429,10 @@ public final class Lessor {
         return ids;
     }
 
-    /** Returns whether the leader should log its clock. That is the checkpoint of all long leases, however many. */
+    /**
+     * Returns whether the leader should log its clock. That one entry checkpoints all long leases, regardless of their
+     * number.
+     */
     public synchronized boolean isCheckpointDue() {
         if (leadership == null || !leases.hasLongLeases()) {
             return false;

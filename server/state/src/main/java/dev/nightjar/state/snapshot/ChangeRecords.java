@@ -142,7 +142,9 @@ public final class ChangeRecords implements BackupRecord.Cursor, AutoCloseable {
         return frames.before().digest();
     }
 
-    /** Returns false if the store provably had another digest at the position. Must precede {@link #next}. */
+    /**
+     * Returns false if the store provably had a different digest at the position. Must be called before {@link #next}.
+     */
     public boolean continues(int digest) throws IOException {
         int reached = startDigest();
         if (digest == HistoryDigest.NONE || reached == HistoryDigest.NONE) {

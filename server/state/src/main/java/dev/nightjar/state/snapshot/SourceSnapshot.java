@@ -24,7 +24,10 @@ import org.jspecify.annotations.Nullable;
 /** A snapshot of a standby's source, which the leader examines before any of it enters the log. Not thread-safe. */
 public final class SourceSnapshot {
 
-    /** For a snapshot that a leader has accepted, because members must agree whatever their own version is. */
+    /**
+     * The version limit for a snapshot that the leader has already accepted. All members must accept it too, regardless
+     * of their own version.
+     */
     static final String ANY_VERSION = "999.0";
 
     /** Bounds the memory of a comparison. Only a compaction in progress leaves old changes of so many keys. */
@@ -61,7 +64,7 @@ public final class SourceSnapshot {
      * What the changes in a snapshot show.
      *
      * @param bytes the size of the keys and values
-     * @param conflict why it cannot be a later state of the standby's data; null if it can
+     * @param conflict why the snapshot cannot be a later state of the standby's data; null if it can
      */
     public record Content(long bytes, @Nullable String conflict) {}
 
@@ -120,7 +123,10 @@ public final class SourceSnapshot {
         return more[0];
     }
 
-    /** Returns whether the standby's version of a key, which is null if it has none, is that of the source. */
+    /**
+     * Returns whether the standby's version of a key equals the source's. {@code own} is null if the standby does not
+     * have the key.
+     */
     public static boolean isEqual(@Nullable KvView own, KeyValue change) {
         return own != null
                 && own.modRevision() == change.getModRevision()
@@ -135,7 +141,10 @@ public final class SourceSnapshot {
         private final @Nullable StoreReader store;
         private final long ownRevision;
 
-        /** The keys whose last change so far differs. A later one up to {@link #revision} may still replace it. */
+        /**
+         * The keys whose last change read so far differs from the standby's version. A later change up to
+         * {@link #revision} may still supersede that change.
+         */
         private final Set<ByteString> differing = new HashSet<>();
 
         /** The revision of the current change, or the compacted one for all changes up to it. */

@@ -36,7 +36,7 @@ public final class StagingDirectory implements StagingArea {
     private static final String STORE = "store";
     private static final String CHECKPOINT = "checkpoint";
 
-    /** The rows that a snapshot of the source replaces, and that of the staged file itself. */
+    /** The rows that a snapshot of the source replaces, and the row that describes the staged file. */
     private static final Set<Integer> REPLACED_ROWS =
             Set.of(RowTypes.LEASE, RowTypes.RAISED_REVISION, RowTypes.TIME_JUMP, RowTypes.STAGED_FILE);
 

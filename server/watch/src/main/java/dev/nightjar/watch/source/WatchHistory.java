@@ -33,7 +33,7 @@ public final class WatchHistory implements PreviousValues {
     /** @param compactionRevision later revisions are also in the next retained history, or in the store */
     private record Retained(ChangeSource.RetainedHistory history, long compactionRevision) {}
 
-    /** More revisions than a member that serves is behind its peers. */
+    /** An upper bound on the number of revisions by which a member that serves clients lags behind its peers. */
     private static final long MAX_MEMBER_LAG = 1_000_000;
 
     /** No store gets this far, so a watcher that starts here wants no events. */
@@ -66,8 +66,8 @@ public final class WatchHistory implements PreviousValues {
     }
 
     /**
-     * Returns whether a start revision stems from an earlier restore that was raised further than this store. Its
-     * watcher would otherwise wait without an error, and miss all changes.
+     * Returns whether a start revision comes from an earlier restore whose revision was bumped higher than this
+     * store's. A watcher that starts there would otherwise wait without an error, and miss all changes.
      */
     public boolean isFromOtherRestore(long revision) {
         return revision - store.publishedRevision() > MAX_MEMBER_LAG

@@ -321,13 +321,13 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
     }
 
     /**
-     * Evicts the connection and drops its decoded input, which is not charged. Netty would remove the handlers that hold it
-     * only after it has read from all other connections, whose input may be rejected too.
+     * Evicts the connection and drops its decoded input, which is not charged. Netty itself would remove the handlers
+     * that hold the input only after it has read from all other connections, whose input may be rejected too.
      */
     private void rejectInput() {
         evict(ResourcePool.TOO_MANY_BYTES);
         ChannelPipeline pipeline = channel.pipeline();
-        // From the end, because a handler that is removed passes its input on.
+        // Remove the last handler first, because a removed handler passes its buffered input to the next one.
         for (Class<? extends ChannelHandler> type :
                 List.of(Http1ServerHandler.class, FlowControlHandler.class, HttpServerCodec.class)) {
             if (pipeline.get(type) != null) {

@@ -5,9 +5,9 @@
 package dev.nightjar.wire.memory;
 
 /**
- * Decides how much of a resource a client may take. No use has a share of its own: the result depends only on what is
- * free, on what the client holds, and on the {@link Priority}. Each rule is a pure function, whose result is negative if
- * more is held than the rule allows. Immutable.
+ * Decides how much of a resource a client may take. Nothing is set aside for one {@link Use}. The result depends on
+ * what is free, on what the client holds and on the {@link Priority}, and some uses also have a cap. Each rule is a
+ * pure function, whose result is negative if more is held than the rule allows. Immutable.
  */
 final class AdmissionPolicy {
     /** Long-lived uses stop this far below the limit, which leaves memory for the calls of connected clients. */
@@ -55,15 +55,19 @@ final class AdmissionPolicy {
         return usage.limit - HEADROOM_UNITS * usage.unit();
     }
 
-    /** The state leaves a sixteenth of the long-lived limit to clients, however much they hold now. */
+    /**
+     * Returns the limit of the replicated state. It leaves a sixteenth of the long-lived limit to clients, regardless
+     * of how much they hold now.
+     */
     static long stateLimit(Usage usage) {
         long limit = longLivedLimit(usage);
         return limit - limit / 16;
     }
 
     /**
-     * Returns how much clients must give up for the state. It may exceed the long-lived limit by one unit, so that those
-     * who are connected to a full server can take leases and stay. Beyond that, at least half a unit is freed at a time.
+     * Returns how much clients must release to make space for the replicated state. Long-lived uses may exceed their
+     * limit by one unit, so that the clients of a full server can create leases without being evicted. Beyond that, at
+     * least half a unit is freed at a time.
      */
     static long neededByState(Usage usage) {
         long excess = usage.longLived - longLivedLimit(usage);
@@ -78,7 +82,8 @@ final class AdmissionPolicy {
 
     /**
      * A client must leave free a multiple of what it holds. The result is the largest x for which {@code free - x >=
-     * freePerHeldByte * (held + x)}. A growing client first loses what is optional, and its small messages last.
+     * freePerHeldByte * (held + x)}. As a client's usage grows, its optional allocations are refused first, and its
+     * small messages last.
      */
     private static long fairShare(long free, long held, double freePerHeldByte) {
         return (long) ((free - freePerHeldByte * held) / (1 + freePerHeldByte));
@@ -90,12 +95,15 @@ final class AdmissionPolicy {
         return factor > 0 && client.isAnonymous() ? Math.max(1, factor) : factor;
     }
 
-    /** Large requests get half of what they see, so they see at most twice their cap. */
+    /**
+     * Caps the free amount from which the fair share of large requests is computed. The share is half of that amount,
+     * hence the factor of two.
+     */
     private static long capLargeRequests(long free, Priority priority, long held) {
         return priority == Priority.LARGE ? Math.min(free, 2 * MAX_LARGE_REQUEST_BYTES - held) : free;
     }
 
-    /** New connections have one fair share of memory together. They may take all free descriptors. */
+    /** All new connections together get one fair share of memory. They may take all free descriptors. */
     private static long newConnectionShare(Usage usage, Priority priority, long held) {
         long free = free(usage, priority);
         long share = usage.resource == Resource.DESCRIPTORS ? free : fairShare(free, held, priority.freePerHeldByte);

@@ -38,8 +38,8 @@ public final class ConnectionAccount {
     private static final long MAX_ESSENTIAL_GROWTH_BYTES = 1 << 20;
 
     /**
-     * A new connection can always make one call of this size, such as a login, because a flood can use up the reserve for
-     * those until the next eviction. The limit on new connections bounds the sum.
+     * A new connection can always make one call of this size, such as a login, because a flood of requests can exhaust
+     * the reserve for such calls until the next eviction. The limit on new connections bounds the sum.
      */
     private static final long MAX_FIRST_CALL_BYTES = 4 * CALL_BYTES;
 

@@ -17,11 +17,12 @@ import java.util.function.ToLongFunction;
  * Chooses the victims during one tick of a shortage. Not thread-safe; each victim is evicted on its own event loop.
  *
  * <p>A holder <em>stalls</em> if its client does not send the rest of a request, does not read a response, or has
- * connected without making a valid call. It is evicted for any client that holds no more for the same use.
+ * connected without making a valid call. A stalled holder can be evicted in favor of any client that holds no more than
+ * it does for the same use.
  *
- * <p>A client or a connection <em>hogs</em> if its connections and streams, or its calls, take a significant part of the resource,
- * and several times as much as those of the waiter. Clients of equal size therefore never evict each other, and a victim
- * that reconnects cannot evict its replacement.
+ * <p>A client or a connection is a <em>hog</em> if its connections and streams, or its calls, take a significant part
+ * of the resource, and several times as much as those of the waiting client or connection. Clients of equal size
+ * therefore never evict each other, and a victim that reconnects cannot evict its replacement.
  *
  * <p>The replicated state outranks all clients: they can move to another member, whereas a state that cannot grow on one
  * member stops the writes of the whole cluster.

@@ -11,8 +11,9 @@ enum Priority {
     /** A call of an authenticated connection that has few. */
     ESSENTIAL(0, 0, 0),
     /**
-     * What a client needs to get in: the same calls before authentication (logins, health checks and metrics), and its
-     * connection, streams and watchers. The latter have a further limit, see {@link AdmissionPolicy#longLivedLimit}.
+     * What a client needs to be admitted: calls like those of {@link #ESSENTIAL} but before authentication (logins,
+     * health checks and metrics), and its connection, streams and watchers. Connections, streams and watchers have a
+     * further limit, see {@link AdmissionPolicy#longLivedLimit}.
      */
     ADMISSION(1, 0, 0),
     /** Memory that is in use already, so that the alternative is an error. */

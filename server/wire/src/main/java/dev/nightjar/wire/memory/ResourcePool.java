@@ -229,8 +229,8 @@ public final class ResourcePool {
     }
 
     /**
-     * Returns the counter of the heap that reads of the store hold on any thread. What exceeds the reservations for
-     * {@link Use#CURSORS} counts as {@link Use#CACHES}.
+     * Returns the counter of the heap bytes held by store reads on all threads. The amount that exceeds the
+     * reservations for {@link Use#CURSORS} counts as {@link Use#CACHES}.
      */
     public AtomicLong readBytes() {
         return readBytes;
@@ -255,7 +255,7 @@ public final class ResourcePool {
         return AdmissionPolicy.stateLimit(usage(resource));
     }
 
-    /** Evicts the connections and streams into whose memory {@link Use#STATE} has grown. */
+    /** Evicts connections and streams if {@link Use#STATE} has grown so much that it needs their memory. */
     public void evictForState(Resource resource) {
         long needed = AdmissionPolicy.neededByState(usage(resource));
         if (needed > 0) {

@@ -24,7 +24,9 @@ public enum Use {
     /** The addresses that a read has buffered or sorted. */
     CURSORS(false),
     RESPONSES(false),
-    /** What gives way in a shortage: recent changes, the send queues of watch streams, and replaced indexes. */
+    /**
+     * Memory that is released in a shortage: recent changes, the send queues of watch streams, and replaced indexes.
+     */
     CACHES(false);
 
     /** Whether waiting does not free it. */

@@ -72,8 +72,8 @@ public final class WireServer {
     private static final int ACCEPT_BACKLOG = 4096;
 
     /**
-     * Connections to accept in one iteration of the event loop. With epoll, Netty would accept only one, so that the last of
-     * many new clients would wait for as many iterations of a loop that the first ones keep busy.
+     * Connections to accept in one iteration of the event loop. With epoll, Netty would accept only one, so the last of
+     * N new clients would wait for N iterations while the first clients keep the event loop busy.
      */
     private static final int MAX_ACCEPTS_PER_POLL = 64;
 

@@ -136,7 +136,10 @@ public final class LogPrinter {
         return keys == 0 ? "" : verb + " " + keys + (keys == 1 ? " key" : " keys");
     }
 
-    /** No name can pass for a lease or a standby, because one with a space is quoted. */
+    /**
+     * A user name cannot be mistaken for the label of a lease or a standby, because names that contain a space are
+     * quoted.
+     */
     private static String author(KeyChange entry) {
         Author author = entry.author();
         return switch (author.kind()) {

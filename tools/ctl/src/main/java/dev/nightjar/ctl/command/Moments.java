@@ -42,7 +42,7 @@ public final class Moments {
         return found.getRevision();
     }
 
-    /** Returns the first time that selects a state with a change. */
+    /** Returns the earliest time that selects a state which includes the change made at {@code changeMillis}. */
     private static String timeIncluding(long changeMillis) {
         return Moment.format(changeMillis + 1);
     }

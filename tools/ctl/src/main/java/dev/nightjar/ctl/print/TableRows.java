@@ -18,7 +18,8 @@ import java.util.stream.Stream;
 
 /**
  * Converts members and endpoint results to the rows shared by the {@code simple} and {@code table} formats. etcdctl's
- * columns keep their positions. The role follows if there is a read replica, then the Nightjar version if one is known.
+ * columns keep their positions. A role column is appended if there is a read replica, and then a column for the
+ * Nightjar version if one is known.
  */
 final class TableRows {
 

@@ -24,7 +24,9 @@ import java.util.function.BiConsumer;
  * followers, they cover only acknowledged entries.
  */
 final class CommitNotifier {
-    /** A follower without traffic for this many commits is forgotten, so that removed members do not slow them down. */
+    /**
+     * A follower without traffic for this many commits is forgotten, so that removed members do not slow down commits.
+     */
     static final int MAX_IDLE_COMMITS = 10_000;
 
     private final BiConsumer<MemberId, AppendEntriesRequest> sender;

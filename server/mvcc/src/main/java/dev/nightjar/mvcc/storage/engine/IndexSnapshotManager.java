@@ -38,9 +38,9 @@ final class IndexSnapshotManager {
     static final String NAME = "index";
 
     /**
-     * A new snapshot is due when a start would read half a segment and half of the last snapshot's size, so snapshots
-     * write about two bytes at most for each byte that they save a start. Replay costs about 5 µs per record in a
-     * cold JVM.
+     * A new snapshot is due when the log that a restart would replay reaches both half a segment and half of the last
+     * snapshot's size. Snapshots therefore write at most about two bytes for each byte of replay that they save. Replay
+     * costs about 5 µs per record in a cold JVM.
      */
     private static final int SEGMENT_DIVISOR = 2;
 

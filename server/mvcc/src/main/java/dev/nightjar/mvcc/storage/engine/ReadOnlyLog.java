@@ -138,7 +138,7 @@ public final class ReadOnlyLog implements AutoCloseable {
         releases.add(table, address);
     }
 
-    /** Returns the size of the changes that have not been dropped. Reads those that have. */
+    /** Returns the size of the changes that have not been dropped. Reads the dropped changes to find their sizes. */
     public long changeBytesInUse() {
         while (releases.step(Long.MAX_VALUE, _ -> {})) {}
         return table.changeBytesInUse();

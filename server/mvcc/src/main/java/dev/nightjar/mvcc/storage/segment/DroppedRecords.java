@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
  * The offsets of a segment's changes that compaction has dropped, but that are not yet counted as garbage. They arrive
  * in key order and leave in file order. Not thread-safe.
  *
- * <p>Few offsets are kept in an array. Many are kept in a bitmap, which takes 0.3% of the segment's size, but knows
- * each offset only to within a record header.
+ * <p>A small set is kept in an array. A large set is kept in a bitmap, which takes 0.3% of the segment's size, but
+ * stores each offset only with the precision of a record header's size.
  */
 final class DroppedRecords {
     /** No two records start within this distance. */
@@ -26,7 +26,7 @@ final class DroppedRecords {
     private boolean sorted;
     private @Nullable BitSet bitmap;
 
-    /** The index of the first offset in the array, or a lower bound of it in the bitmap. */
+    /** The index of the first offset in the array, or a lower bound of the first set bit in the bitmap. */
     private int head;
 
     private int count;

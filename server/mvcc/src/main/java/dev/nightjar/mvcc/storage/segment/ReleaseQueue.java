@@ -16,9 +16,9 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
 
 /**
- * Counts dropped changes as garbage of their segments. Only a change's record knows its size, and compaction drops in
- * key order, so the addresses are queued and the records are then read in log order. Not thread-safe. The caller keeps
- * the segments mapped during a step.
+ * Counts dropped changes as garbage of their segments. The size of a change is stored only in its record, and
+ * compaction drops changes in key order, so the addresses are queued and the records are then read in log order. Not
+ * thread-safe. The caller keeps the segments mapped during a step.
  */
 public final class ReleaseQueue {
     /** A step touches about this many bytes of pages. */

@@ -330,7 +330,10 @@ public final class Segment implements StoredRecord.Source {
         }
     }
 
-    /** Like {@link #unloadIfIdle}, at once. For a mapping that only slow readers will keep. */
+    /**
+     * Like {@link #unloadIfIdle}, but even if the pages have been read recently. Meant for a mapping that only slow
+     * readers will keep.
+     */
     void unload() {
         unload(memory);
     }

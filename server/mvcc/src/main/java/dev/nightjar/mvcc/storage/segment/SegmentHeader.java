@@ -50,7 +50,10 @@ public record SegmentHeader(
     private static final long MAGIC = 0x1a0a0d4745534a4eL; // NJSEG, CR, LF, SUB
     private static final int FORMAT_VERSION = 2;
 
-    /** The format of release 0.3.0, to which a member can return until it has a digest. */
+    /**
+     * The format of release 0.3.0, which is written while there is no history digest, so that the member can still be
+     * downgraded.
+     */
     private static final int FORMAT_WITHOUT_DIGEST = 1;
 
     private static final int DIGEST = 44;

@@ -157,7 +157,9 @@ public final class EndpointCommand extends CommandGroup {
         }
     }
 
-    /** The duration is that of the read, or if there is no connection, of the attempt to get one. */
+    /**
+     * The reported duration is that of the read or, if the check fails before the read, that of the connection attempt.
+     */
     private static EndpointHealth checkHealth(Endpoint endpoint, ConnectionOptions options, LongSupplier nanoTime) {
         long start = nanoTime.getAsLong();
         try (Connection connection = Connection.open(options.withEndpoint(endpoint))) {
@@ -172,7 +174,10 @@ public final class EndpointCommand extends CommandGroup {
         }
     }
 
-    /** Connects and loads the classes of a read, which takes far longer than a server does. The next read reports errors. */
+    /**
+     * Connects and loads the classes that a read needs, which takes far longer than the server takes to respond. Errors
+     * other than a timeout are left for the next read to report.
+     */
     private static void warmUp(Connection connection) {
         try {
             connection

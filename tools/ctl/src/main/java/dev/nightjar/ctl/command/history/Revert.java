@@ -44,10 +44,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * Writes an earlier state of a prefix, or of single keys, as new revisions. Not thread-safe.
  *
- * <p>The plan is the difference between a fixed base revision and the target. Each write is conditional on its key being
- * as in the base revision, and a key that cannot be written is left without holding up the others. A second run has a new
- * base, and so plans only what the first has left. The transactions are kept in a temporary file, because they can exceed
- * the heap, and the target may be compacted before they are sent.
+ * <p>The plan is the difference between a fixed base revision and the target. Each write is conditional on its key
+ * being as in the base revision, and a key that cannot be written is skipped without blocking the others. A second run
+ * has a new base, and so plans only what the first has left. The transactions are kept in a temporary file, because
+ * they can exceed the heap, and the target may be compacted before they are sent.
  */
 final class Revert implements Closeable {
     private static final int MAX_LISTED_KEYS = 20;
@@ -84,7 +84,10 @@ final class Revert implements Closeable {
     private long revision;
     private boolean denied;
 
-    /** {@code prefix} is null for single keys. The plan lists all of those, because {@code diff} cannot. */
+    /**
+     * {@code prefix} is null for single keys. In that case the plan lists all keys, because the {@code diff} command
+     * cannot show them.
+     */
     Revert(Connection connection, @Nullable String prefix, Options options, PrintStream out) throws IOException {
         this.connection = connection;
         this.prefix = prefix;
