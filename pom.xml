@@ -78,6 +78,7 @@
     <opentelemetry.version>1.68.0</opentelemetry.version>
 
     <!-- The console's libraries. server/console/src/main/resources/dev/nightjar/console/files.properties repeats these versions. -->
+    <js-yaml.version>4.3.1</js-yaml.version>
     <lit-html.version>3.3.2</lit-html.version>
     <uplot.version>1.6.30</uplot.version>
 
@@ -419,6 +420,18 @@
         <groupId>io.github.java-diff-utils</groupId>
         <artifactId>java-diff-utils</artifactId>
         <version>${java-diff-utils.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.webjars.npm</groupId>
+        <artifactId>js-yaml</artifactId>
+        <version>${js-yaml.version}</version>
+        <exclusions>
+          <exclusion>
+            <!-- Only js-yaml's command-line tool needs it. -->
+            <groupId>org.webjars.npm</groupId>
+            <artifactId>argparse</artifactId>
+          </exclusion>
+        </exclusions>
       </dependency>
       <dependency>
         <groupId>org.webjars.npm</groupId>

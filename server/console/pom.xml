@@ -17,6 +17,11 @@
   <dependencies>
     <dependency>
       <groupId>org.webjars.npm</groupId>
+      <artifactId>js-yaml</artifactId>
+      <scope>runtime</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.webjars.npm</groupId>
       <artifactId>lit-html</artifactId>
       <scope>runtime</scope>
     </dependency>

@@ -27,7 +27,7 @@ browserTest('members_are_shown_with_their_roles_and_states', async (page) => {
   await row(page, 'Read replica', '<script>alert(1)</script>\\xe2\\x80\\xae', VERSION, 'Up').waitFor();
   await row(page, 'Learner', 'Not responding').waitFor();
   await page.getByText('2 of 3').waitFor();
-  await page.getByText('No responding member has --backup-url').waitFor();
+  await page.getByText('No responding member is configured for continuous backup').waitFor();
 });
 
 browserTest('the_backup_line_combines_the_reports_of_the_members', async (page) => {
@@ -42,13 +42,24 @@ browserTest('the_backup_line_combines_the_reports_of_the_members', async (page) 
 
   assert.deepEqual(await shown(null), ['text: Continuous backup is off. Enable it with --backup-url.']);
   assert.deepEqual(await shown({ revision: '900', error: 'old' }, { ...uploader, lag_ms: '60000' }, { url: 's3://b' }), [
-    'text: Backed up to revision 1,200 by member m1, in s3://a.',
-    'text: Waiting for s3://b to be read, or for its first backup.',
+    'text: The backup in s3://a is at revision 1,200. Member m1 uploads it.',
+    'text: No backup has been found in s3://b yet.',
   ]);
   assert.deepEqual(await shown({ error: 'old' }, { ...uploader, lag_ms: '250900', error: '<b>denied' }),
     ['alert: The backup to s3://a is 4m 10s behind. Member m1 reports: <b>denied']);
   assert.deepEqual(await shown({ error: 'no such bucket' }),
     ['alert: The backup to s3://a is failing. Member m0 reports: no such bucket']);
+});
+
+browserTest('a_chart_claims_nothing_before_its_second_sample', async (page) => {
+  const chart = page.getByRole('figure', { name: 'Write latency' });
+  await page.clock.install({ time: 0 });
+  await page.clock.pauseAt(60_000);
+  await page.goto('#/cluster');
+  await row(page, 'Leader').waitFor();
+  assert.equal(await chart.locator('.no-data').textContent(), 'Measuring…');
+  await page.clock.resume();
+  await chart.getByText('No requests').waitFor();
 });
 
 browserTest('writes_appear_in_the_charts', async (page) => {

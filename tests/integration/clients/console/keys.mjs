@@ -192,7 +192,7 @@ browserTest('a_diff_is_minimal_up_to_its_limit', async (page) => {
 });
 
 browserTest('broken_json_replaces_valid_json_only_with_consent', async (page) => {
-  const warning = page.getByText('Not saved: the stored value is JSON, and yours is not.');
+  const warning = page.getByText('Not saved: the value is not valid JSON.');
   await put('/json', '{"a": 1}');
   await page.goto('#/keys?key=/json');
   await button(page, 'Edit').click();
@@ -218,6 +218,83 @@ browserTest('broken_json_replaces_valid_json_only_with_consent', async (page) =>
   await save(page);
 });
 
+browserTest('broken_yaml_is_saved_only_with_consent', async (page) => {
+  const warning = page.getByText('Not saved: the value is not valid YAML. Line 3, column 8: bad indentation');
+  const broken = 'db:\n  host: a\n   port: 1\n';
+  await page.goto('#/keys');
+  await button(page, 'New key').click();
+  await page.getByRole('textbox', { name: 'Key', exact: true }).fill('/yaml');
+  await editor(page).fill(broken);
+  await button(page, 'Save').click();
+  await warning.waitFor();
+  assert.equal(await stored('/yaml'), undefined);
+  await editor(page).fill('db: {}\n');
+  await save(page);
+
+  await button(page, 'Edit').click();
+  await editor(page).fill(broken);
+  await button(page, 'Save').click();
+  await warning.waitFor();
+  await save(page, 'Save anyway');
+  const { value, mod_revision: revision } = await stored('/yaml');
+  assert.equal(value, base64(broken));
+
+  await put('/yaml', 'db: {}\n');
+  await beginRestore(page, '/yaml', revision);
+  await page.getByText('This version is not valid YAML. Line 3').waitFor();
+});
+
+browserTest('only_a_value_that_is_meant_as_json_or_yaml_is_checked', async (page) => {
+  const config = 'host: a\nport: 1\n';
+  const pem = '-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,00\n\nTUlJ\n';
+  // The expected format, the new value, the stored value and the key.
+  const cases = [
+    ['YAML', 'ports: [1, 2\nhost: a'],
+    ['YAML', 'ports: [1, 2'],
+    ['YAML', '# comment\ndb:\n\thost: a'],
+    ['YAML', 'host: "a\r\nport: 1\r\n'],
+    ['YAML', 'host: a\nhost: b'],
+    ['YAML', 'host: a\nport 1'],
+    ['YAML', '- name: a\n port: 1'],
+    ['YAML', 'Resources:\n  Bucket: *missing'],
+    ['YAML', '---\na: 1\n---\nb: [\n'],
+    ['YAML', 'host: a\nport=1', config],
+    ['YAML', 'host a\nport: 1', config],
+    ['YAML', 'replicas: 3: 4', 'replicas: 3'],
+    ['YAML', '- a\n- "b', '- a\n- b'],
+    ['YAML', '[a, b', '', '/app.yml'],
+    ['JSON', '{"a": 1'],
+    ['JSON', 'a', '', '/app.json'],
+    [null, ''],
+    [null, '', config],
+    [null, 'a: 1\n---\na: 2\n...\n'],
+    [null, 'base: &base {a: 1}\nother:\n  <<: *base\ntext: |\n  a: b: [\n'],
+    [null, 'a: !Ref b\nc: !If [d]\ne: !!set {f}\ng: !Empty\nh: 2027-13-45\n? [[i]]\n: j'],
+    [null, '{"a": b}'],
+    [null, '{"a": 1}\n{"a": 2}\n'],
+    [null, 'Note: do not deploy: ask Ada first'],
+    [null, 'note: do not deploy: ask Ada first', 'note: ask Ada'],
+    [null, 'From: ada\nSubject: Re: lunch\n\nSee you at noon.'],
+    [null, 'Shopping:\n- milk\n- eggs\nThanks!'],
+    [null, '- call Ada\n- `ctl` is *new*'],
+    [null, '---\ntitle: a\ndate: b\n---\nSee: this: page.\n\nMore text.'],
+    [null, 'host=a\n# comment\nurl=http://a: b'],
+    [null, 'host=a\n# comment\nport=1', config],
+    [null, 'host: a\nport: 1\nuser=b'],
+    [null, 'host: a\npattern: *.txt', 'host: a\nport: 1', '/app.properties'],
+    [null, '[server]\nhost: a\nport: 1'],
+    [null, pem],
+    [null, pem, config],
+    [null, 'a: 1\nb: [\xff', config],
+  ];
+  await page.goto('');
+  const results = await page.evaluate(async (all) => {
+    const { syntaxError } = await import('./keys/syntax.js');
+    return all.map(([, ...rest]) => [syntaxError(rest[2] ?? '/key', rest[1] ?? '', rest[0])?.format ?? null, ...rest]);
+  }, cases);
+  assert.deepEqual(results, cases);
+});
+
 async function beginRestore(page, key, revision) {
   await page.goto('about:blank');
   await page.goto(`#/keys?key=${key}`);
@@ -225,7 +302,7 @@ async function beginRestore(page, key, revision) {
   await page.getByText(/Older history has been compacted|No older revisions/).waitFor();
   await page.getByRole('button', { name: `rev ${revision} ` }).click();
   await button(page, 'Restore this version').click();
-  await page.getByText(`The value of revision ${revision} is written`).waitFor();
+  await page.getByText(`The value of revision ${revision} will be written`).waitFor();
 }
 
 async function restore(page, name = 'Restore') {
@@ -238,7 +315,7 @@ browserTest('a_restore_replaces_only_the_value_that_it_has_shown', async (page) 
   const good = await put('/undo', value);
   await put('/undo', '{}');
   await beginRestore(page, '/undo', good);
-  await page.getByText('The stored value is JSON, and this version is not').waitFor();
+  await page.getByText('This version is not valid JSON').waitFor();
   const revision = await put('/undo', 'theirs');
   await button(page, 'Restore').click();
   await page.getByText(`Not restored: the key was changed at revision ${revision}`).waitFor();

@@ -37,7 +37,7 @@ browserTest('a_lock_shows_its_holder_and_its_waiters_in_order', async (page) => 
   assert.equal(await page.locator('main img').count(), 0);
 
   await call('/v3/lease/revoke', { ID: 0xc });
-  await row(page, 'locks', `/team/job [^/]* holds it since .* ${shown(0xb)} rev 3 .* joined .* ${shown(0xa)}`);
+  await row(page, 'locks', `/team/job [^/]* acquired .* ${shown(0xb)} rev 3 .* joined .* ${shown(0xa)}`);
   await page.getByText('3 leases').waitFor();
 
   await page.getByRole('link', { name: '/team/job/a' }).click();
@@ -63,12 +63,45 @@ browserTest('a_lock_is_held_since_its_last_holder_released_it', async (page) => 
 
   await page.goto('#/leases?prefix=/vote/');
   await row(page, 'locks', '/vote node-2 127.0.0.1:');
-  await since('holds it since', await time('/vote/1'));
+  await since('acquired', await time('/vote/1'));
 
   await call('/v3/kv/compaction', { revision: header.revision });
   await page.reload();
   await since('joined', await time('/vote/2'));
   await call('/v3/lease/revoke', { ID: 2 });
+});
+
+browserTest('no_rendering_shows_a_holder_without_its_name', async (page) => {
+  await Promise.all([4, 5].map(grant));
+  for (const lease of [4, 5]) {
+    await call('/v3/kv/put', { key: base64(`/named/${lease}`), lease, value: base64(`node-${lease}`) });
+  }
+  await page.addInitScript(() => {
+    window.holders = new Set();
+    new MutationObserver(() => {
+      const cell = document.querySelector('[aria-label="List of locks"] td:nth-child(2):has(a)');
+      window.holders.add(cell && (/node-\d/.exec(cell.textContent)?.[0] ?? 'unnamed'));
+    }).observe(document, { subtree: true, childList: true, characterData: true });
+  });
+
+  await page.goto('#/leases?prefix=/named/');
+  await row(page, 'locks', 'node-4');
+  await call('/v3/lease/revoke', { ID: 4 });
+  await row(page, 'locks', 'node-5');
+
+  assert.deepEqual(await page.evaluate(() => [...window.holders].filter(Boolean)), ['node-4', 'node-5']);
+});
+
+browserTest('without_a_quorum_a_holder_is_shown_by_its_lease', async (page) => {
+  const noLeader = { status: 503, json: { code: 14, message: 'etcdserver: no leader' } };
+  await page.route(/history\/log|timetolive/, (route) => route.fulfill(noLeader));
+  await page.goto('#/leases?prefix=/named/');
+  await row(page, 'locks', `/named ${shown(5)}`);
+  await page.getByRole('alert').getByText('no leader').waitFor();
+
+  await page.unrouteAll();
+  await row(page, 'locks', 'node-5');
+  await call('/v3/lease/revoke', { ID: 5 });
 });
 
 browserTest('an_older_key_under_the_name_of_a_lock_is_shown_as_its_holder', async (page) => {
@@ -104,7 +137,7 @@ browserTest('thousands_of_leases_are_shown_page_by_page', async (page) => {
 browserTest('a_scan_that_stops_at_its_limit_says_so', async (page) => {
   await putAll(Array.from({ length: 100_000 }, (_, i) => [`/bulk/${i}`, '']));
   await page.goto('#/leases');
-  await page.getByText('Too many keys to scan').waitFor();
+  await page.getByText('too many keys to scan').waitFor();
   await row(page, 'leases', `${shown(0xb)} TTL .* None found`);
   await page.getByRole('link', { name: shown(0xb) }).click();
   await row(page, 'leases', '/team/b /team/job/b');
@@ -133,5 +166,5 @@ browserTest('a_user_sees_the_leases_and_locks_that_the_roles_allow', async (page
   await page.goto('#/leases');
   await page.getByRole('button', { name: 'Log out' }).click();
   await logIn(page, 'bob');
-  await page.getByText('No key that you may read has a lease').waitFor();
+  await page.getByText('None of the keys that you may read has a lease').waitFor();
 });

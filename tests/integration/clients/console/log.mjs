@@ -54,7 +54,7 @@ browserTest('the_command_is_safe_for_any_key_and_warns_of_later_changes', async 
 
     await page.reload();
     await change(page, `rev ${revision}\\b`).click();
-    await page.getByText('have changed since').waitFor();
+    await page.getByText('have changed again').waitFor();
     await page.getByRole('button', { name: 'Resume' }).click();
   }
 });
@@ -121,7 +121,7 @@ browserTest('compacted_history_offers_no_command', async (page) => {
   await change(page, '/old').click();
   await page.getByText('The previous value has been compacted').waitFor();
   await page.locator('.value', { hasText: 'second' }).waitFor();
-  await page.getByText('Only a backup has it').waitFor();
+  await page.getByText('only from a backup').waitFor();
 });
 
 browserTest('a_user_sees_the_changes_of_all_permitted_ranges_in_order', async (page) => {
@@ -142,7 +142,7 @@ browserTest('a_user_sees_the_changes_of_all_permitted_ranges_in_order', async (p
   assert.deepEqual(await changes(page).locator('.bytes').allTextContents(), ['/team/a/2', '/team/c/1', '/team/a/1']);
   assert.deepEqual(await page.locator('.author').allTextContents(), ['root', 'root']);
   await page.getByText('Limited by your roles').waitFor();
-  await page.getByText('Authors need write permission').waitFor();
+  await page.getByText('You need write permission to see authors').waitFor();
 });
 
 browserTest('a_user_with_a_permission_for_one_key_can_undo_its_change', async (page) => {

@@ -15,7 +15,7 @@ const line = (page, text) => page.locator('standby-line').getByText(text);
 
 browserTest('a_standby_names_its_source_and_marks_times_of_arrival', async (page) => {
   await page.goto('#/watch');
-  await line(page, `Read-only standby of ${source}. Following`).waitFor();
+  await line(page, `Read-only standby of ${source}. It is following`).waitFor();
   await page.getByText('Live', { exact: true }).waitFor();
   await fetch(`${source}/v3/kv/put`, { method: 'POST', body: JSON.stringify({ key: base64('/copied') }) });
   await page.getByText('etcd (arrival time)').waitFor();
@@ -25,13 +25,13 @@ browserTest('errors_and_conflicts_are_shown_as_text_and_a_detached_cluster_has_n
   let standby = { state: 'FOLLOWING', source, lag_ms: '95000', error: '<img src=x onerror=alert(1)>' };
   await page.route(DESCRIBE, (route) => route.fulfill({ json: { standby } }));
   await page.goto('');
-  await line(page, 'Not following, up to 1m 35s behind. Error: <img src=x').waitFor();
+  await line(page, 'not following its source, and is up to 1m 35s behind. Error: <img src=x').waitFor();
   standby = { state: 'HALTED', source, error: 'the hashes differ' };
-  await page.getByRole('alert').getByText('stopped following for good. Error: the hashes differ').waitFor();
+  await page.getByRole('alert').getByText('permanently stopped following its source. Error: the hashes differ').waitFor();
   standby = { state: 'DETACHED', source, conflict: 'revision 9' };
   await page.getByRole('alert').getByText('Conflict: revision 9').waitFor();
   standby = { state: 'DETACHED', source };
-  await line(page, 'Took over').waitFor({ state: 'detached' });
+  await line(page, 'took over').waitFor({ state: 'detached' });
 });
 
 browserTest('a_promoted_cluster_waits_for_its_source_and_only_root_sees_that', async (page) => {
@@ -40,7 +40,7 @@ browserTest('a_promoted_cluster_waits_for_its_source_and_only_root_sees_that', a
   await enableAuth();
   await page.goto('');
   await logIn(page, 'root');
-  await line(page, /Took over from .* after revision 2\. Waiting for .* to stop/).waitFor();
+  await line(page, /took over from .* after revision 2\. Waiting for .* to stop/).waitFor();
 
   await page.getByRole('button', { name: 'Log out' }).click();
   const denied = page.waitForResponse((response) => response.url().endsWith('describe') && response.status() === 403);

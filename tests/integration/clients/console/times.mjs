@@ -49,7 +49,7 @@ browserTest('keys_are_shown_and_restored_as_they_were_at_the_start_of_a_second',
   await page.goto('#/keys?key=/then/kept');
   await row(page, '/then/ 3').waitFor();
   await showTime(page, time);
-  await page.getByText(`Revision ${revision}, as of ${local(time)}`).waitFor();
+  await page.getByText(`as of ${local(time)}, at revision ${revision}.`).waitFor();
   await page.reload();
   await row(page, '/then/ 2').waitFor();
   await page.locator('.value', { hasText: 'old' }).waitFor();
@@ -70,7 +70,7 @@ browserTest('a_time_that_is_not_available_names_the_oldest_one', async (page) =>
   await page.goto('#/keys?at=nonsense');
   await page.getByText('The time in the address is not valid').waitFor();
   await showTime(page, Date.UTC(2020, 0));
-  await page.getByText('No revision has a time that early').waitFor();
+  await page.getByText('No revision is known to be that old').waitFor();
 
   const time = await nextSecond();
   await showTime(page, time);
@@ -80,7 +80,7 @@ browserTest('a_time_that_is_not_available_names_the_oldest_one', async (page) =>
   const oldest = Math.ceil(await lastChangeTime('/oldest') / 1000) * 1000;
   await page.getByText(`has been compacted. The oldest available time is ${local(oldest)}.`).waitFor();
   await showTime(page, oldest);
-  await page.getByText(`Revision ${revision}, as of`).waitFor();
+  await page.getByText(`, at revision ${revision}.`).waitFor();
   await page.getByRole('link', { name: 'Back to now' }).click();
   await live(page);
 }, ZONE);
@@ -96,7 +96,7 @@ browserTest('a_future_time_moves_to_a_newer_revision_after_a_compaction_and_once
 
   const revision = await put('/soon', 'third');
   await page.clock.setFixedTime(time);
-  await page.getByText(`Revision ${revision}, as of`).waitFor();
+  await page.getByText(`, at revision ${revision}.`).waitFor();
   await page.locator('.value', { hasText: 'third' }).waitFor();
 });
 
@@ -145,7 +145,7 @@ browserTest('authors_are_shown_as_text_and_only_with_write_permission', async (p
     const check = async (view) => {
       await page.locator(`${view} time`, { hasText: local(await lastChangeTime(key, root)) }).waitFor();
       assert.deepEqual(await page.locator('.author').allTextContents(), authors);
-      assert.equal(await page.getByText('Authors need write permission').count(), 1 - authors.length);
+      assert.equal(await page.getByText('You need write permission to see authors').count(), 1 - authors.length);
     };
     await page.goto(`#/watch?prefix=${key}`);
     await live(page.locator('watch-view'));

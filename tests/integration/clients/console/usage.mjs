@@ -15,7 +15,7 @@ const firstRow = (page, hasText) => page.locator('tbody tr').first().filter({ ha
 
 browserTest('the_largest_prefix_leads_to_its_keys_and_a_deleted_key_to_its_history', async (page) => {
   await page.goto('#/usage');
-  await page.getByText('No key takes space here.').waitFor();
+  await page.getByText('There are no keys under this prefix.').waitFor();
   await putAll(Array.from({ length: 60 }, (_, i) => [`/jobs/${i}/state`, '']));
   await put('/logs/old', Buffer.alloc(100_000));
   await remove('/logs/old');
@@ -25,7 +25,7 @@ browserTest('the_largest_prefix_leads_to_its_keys_and_a_deleted_key_to_its_histo
 
   await page.getByRole('button', { name: 'Scan' }).click();
   await firstRow(page, /\/logs\/.*97\.\d KiB/s);
-  await page.getByText('Smaller prefixes not listed: 12.').waitFor();
+  await page.getByText('Smaller prefixes that are counted but not listed: 12.').waitFor();
   await page.getByRole('group', { name: 'Depth' }).getByRole('button', { name: '1' }).click();
   await page.getByText('Smaller prefixes').waitFor({ state: 'detached' });
   await page.getByRole('link', { name: '/logs/' }).click();

@@ -81,6 +81,17 @@ browserTest('polling_stops_when_the_view_is_left', async (page) => {
   assert.deepEqual(polls, []);
 });
 
+browserTest('a_filter_searches_all_watchers_without_waiting_for_the_next_poll', async (page) => {
+  await page.clock.install();
+  await page.goto('#/watchers');
+  await row(page, 'leader').waitFor();
+  await page.clock.pauseAt(Date.now() + 60_000);
+  await Promise.all([
+    page.waitForRequest((request) => request.url().endsWith('admin/watchers') && request.postDataJSON().limit > 200),
+    page.getByLabel('Filter').fill('late'),
+  ]);
+});
+
 browserTest('only_root_sees_the_list_and_hostile_names_are_escaped', async (page) => {
   const root = await enableAuth();
   await call('/v3/auth/user/add', { name: 'plain', password: 'plain' }, root);
@@ -91,7 +102,7 @@ browserTest('only_root_sees_the_list_and_hostile_names_are_escaped', async (page
 
   await page.goto('#/watchers');
   await logIn(page, 'plain');
-  await page.getByRole('heading', { name: 'The list needs the root role' }).waitFor();
+  await page.getByRole('heading', { name: 'The list of watchers needs the root role' }).waitFor();
   await page.getByRole('figure', { name: 'Watchers by state' }).getByText('Victim 1').waitFor();
 
   await page.getByRole('button', { name: 'Log out' }).click();

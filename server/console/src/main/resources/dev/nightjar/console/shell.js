@@ -42,10 +42,10 @@ const SHORTCUTS = [
   ['n', 'Create a key'],
   ['e', 'Edit the selected key'],
   ['d', 'Delete the selected key'],
-  ['v  h', 'Show its value or history'],
+  ['v  h', 'Show the key’s value or history'],
   ['Ctrl Enter', 'Save'],
   ['p', 'Pause or resume updates'],
-  ['c', 'Clear a watch'],
+  ['c', 'Clear the Watch view'],
   ['t', 'Switch the theme'],
   ['?', 'Show this list'],
 ];
@@ -118,6 +118,13 @@ class ConsoleShell extends View {
       </div>`;
   }
 
+  get #tone() {
+    if (this.error) {
+      return 'danger';
+    }
+    return this.#hasLeader ? 'ok' : 'warning';
+  }
+
   #warning() {
     if (this.error?.isOriginRejected) {
       return banner(this.error.message);
@@ -125,7 +132,7 @@ class ConsoleShell extends View {
     if (this.error) {
       return banner('Disconnected. What you see may be outdated. Reconnecting…');
     }
-    return this.#hasLeader ? '' : banner('This member has no leader. What you see may be outdated, and changes fail.');
+    return this.#hasLeader ? '' : banner('This member has no leader. What you see may be outdated, and writes fail.');
   }
 
   #header() {
@@ -138,7 +145,7 @@ class ConsoleShell extends View {
             <a href=${href(view.name)} aria-current=${view === current ? 'page' : 'false'}
                aria-keyshortcuts=${index + 1}>${icon(view.icon)}${view.title}</a>`)}
         </nav>
-        <span class="host dot ${this.error ? 'danger' : 'ok'}">${location.host}</span>
+        <span class="host dot ${this.#tone}">${location.host}</span>
         ${session.token ? html`
           <span class="user">${session.user}</span>
           <button class="quiet" @click=${logOut}>Log out</button>` : ''}

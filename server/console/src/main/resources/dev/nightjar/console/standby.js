@@ -57,9 +57,9 @@ function summary(status) {
   }
   const { waiting_for: addresses, held_leases: leases = 0 } = status;
   const waiting = status.fenced && addresses
-    ? html` Waiting for ${untrusted(addresses.join(', '))} to stop, with ${plural(leases, 'lease')} held.`
+    ? html` Waiting for ${untrusted(addresses.join(', '))} to stop. Until then, ${plural(leases, 'lease')} cannot expire.`
     : '';
-  return html`Took over from ${source} after revision ${formatCount(status.promoted_revision)}.${waiting}`;
+  return html`This cluster took over from ${source} after revision ${formatCount(status.promoted_revision)}.${waiting}`;
 }
 
 function progress({ state, error, lag_ms: lag = 0 }) {
@@ -68,11 +68,13 @@ function progress({ state, error, lag_ms: lag = 0 }) {
     case 'BOOTSTRAPPING':
       return 'It has no data yet.';
     case 'HALTED':
-      return 'It has stopped following for good.';
+      return 'It has permanently stopped following its source.';
     case 'PROMOTING':
       return 'It is being promoted.';
     default:
-      return error ? `Not following, up to ${behind} behind.` : `Following, ${behind} behind.`;
+      return error
+        ? `It is not following its source, and is up to ${behind} behind.`
+        : `It is following its source, and is ${behind} behind.`;
   }
 }
 

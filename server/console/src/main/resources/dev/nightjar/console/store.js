@@ -83,12 +83,12 @@ export function nextBatchSize(keys) {
 /**
  * Returns the keys of a range that were created first, without their values, and the number of all its keys.
  *
- * @returns {Promise<{entries: Entry[], count: number}>}
+ * @returns {Promise<{entries: Entry[], count: number, revision: bigint}>} with the member's current revision
  */
 export async function oldestEntries(part, limit, signal) {
   const request = { ...bounds(part), keys_only: true, limit, sort_target: 'CREATE', sort_order: 'ASCEND' };
-  const { kvs = [], count = 0 } = await range(request, signal);
-  return { entries: kvs.map(toEntry), count: Number(count) };
+  const { header, kvs = [], count = 0 } = await range(request, signal);
+  return { entries: kvs.map(toEntry), count: Number(count), revision: BigInt(header.revision) };
 }
 
 /**

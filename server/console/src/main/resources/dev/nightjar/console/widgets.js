@@ -85,7 +85,7 @@ export function revisionAuthor(author) {
     return '';
   }
   if (author.kind === 'STANDBY') {
-    const title = 'Copied from etcd, which records no times or authors. The time is that of its arrival.';
+    const title = 'This change was copied from etcd, which records no times or authors. The time shows when it arrived.';
     return html`<span class="author" title=${title}><i>etcd (arrival time)</i></span>`;
   }
   const name = escapeBytes(fromText(author.name ?? ''));

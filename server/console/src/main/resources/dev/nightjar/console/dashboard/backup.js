@@ -22,7 +22,7 @@ export function backupLines(members) {
   }
   return members.every(({ status }) => status)
     ? html`<p class="muted">Continuous backup is off. Enable it with <code>--backup-url</code>.</p>`
-    : html`<p class="muted">No responding member has <code>--backup-url</code>.</p>`;
+    : html`<p class="muted">No responding member is configured for continuous backup (<code>--backup-url</code>).</p>`;
 }
 
 function archiveLine(url, reports) {
@@ -41,8 +41,8 @@ function archiveLine(url, reports) {
     return warningNotice(html`<b>The backup to ${url} is failing.</b>${failure}`);
   }
   if (revision === 0) {
-    return html`<p class="muted">Waiting for ${url} to be read, or for its first backup.</p>`;
+    return html`<p class="muted">No backup has been found in ${url} yet.</p>`;
   }
-  const by = uploader ? html` by member ${untrusted(uploader.name ?? '')}` : '';
-  return html`<p class="dot ok"><span>Backed up to revision ${formatCount(revision)}${by}, in ${url}.</span></p>`;
+  const by = uploader ? html` Member ${untrusted(uploader.name ?? '')} uploads it.` : '';
+  return html`<p class="dot ok"><span>The backup in ${url} is at revision ${formatCount(revision)}.${by}</span></p>`;
 }

@@ -64,6 +64,8 @@ class TimeChart extends View {
     const hovered = this.#samples[this.#hovered];
     const sample = hovered ?? this.#samples.at(-1) ?? {};
     const isEmpty = !this.#samples.some((each) => series.some(({ field }) => each[field] !== undefined));
+    // A rate or a latency is the difference between two samples.
+    const emptyText = this.#samples.length < 2 ? 'Measuring…' : this.options.emptyText ?? 'No data';
     return html`
       <header>
         <h2>${title}</h2>
@@ -72,7 +74,7 @@ class TimeChart extends View {
         <span class="muted number">${hovered ? formatTime(hovered.time) : ''}</span>
       </header>
       <div class="plot" aria-hidden="true"></div>
-      ${isEmpty ? html`<p class="no-data">${this.options.emptyText ?? 'No data'}</p>` : ''}
+      ${isEmpty ? html`<p class="no-data">${emptyText}</p>` : ''}
       <ul class="legend">
         ${series.map(({ field, label, tone }) => html`
           <li><span class="dot ${tone}">${label}</span> <b>${formatValue(this.#value(sample, field))}</b></li>`)}

@@ -27,8 +27,8 @@ const ROLES = {
 };
 
 const ALARM_ADVICE = {
-  NOSPACE: 'Puts are rejected. Compact and defragment, then disarm the alarm.',
-  CORRUPT: 'The member’s data differs from that of the others. Replace the member, then disarm the alarm.',
+  NOSPACE: 'Puts are rejected, because the quota or a disk is full. Compact and defragment, then disarm the alarm.',
+  CORRUPT: 'The member’s data differs from the other members’ data. Replace the member, then disarm the alarm.',
 };
 
 const QUOTA_WARNING = 0.8;
@@ -93,7 +93,7 @@ class ClusterView extends View {
           ${chart(RATE_CHART, metrics)}
           ${this.#isRoot ? chart(LAG_CHART, lagHistory) : html`
             <div class="card">
-              ${emptyState('lock', 'Replication lag needs the root role', 'So does the state of the other members.')}
+              ${emptyState('lock', 'Replication lag needs the root role', 'The state of each member needs it too.')}
             </div>`}
           ${chart(READ_CHART, metrics)}
           ${chart(WRITE_CHART, metrics)}
@@ -130,9 +130,10 @@ class ClusterView extends View {
         <table class=${stale}>
           <thead>
             <tr>
-              <th>Member</th><th>Role</th><th>Version</th><th class="optional">Client URLs</th>
+              <th>Member</th><th>Role</th>
               ${this.#isRoot ? html`
-                <th>State</th><th class="number">Lag</th><th class="number optional">Revision</th><th>Size</th>` : ''}
+                <th>State</th><th class="number">Lag</th><th class="number">Revision</th><th>Size</th>` : ''}
+              <th>Version</th><th>Client URLs</th>
             </tr>
           </thead>
           <tbody>${members.map((member) => this.#row(member))}</tbody>
@@ -146,14 +147,16 @@ class ClusterView extends View {
     const version = member.status?.nightjar_version ?? member.version;
     return html`
       <tr>
-        <td>
+        <td class="text">
           <b>${member.name ? untrusted(member.name) : 'Unnamed'}</b>
           <small>${formatId(member.id)}${isLocal ? ' · this member' : ''}</small>
         </td>
-        <td><span class="badge ${tone}">${label}</span></td>
-        <td class="muted">${version ? untrusted(version) : '–'}</td>
-        <td class="optional muted">${member.client_urls?.map((url) => html`<div>${untrusted(url)}</div>`) ?? '–'}</td>
+        <td data-label="Role"><span class="badge ${tone}">${label}</span></td>
         ${this.#isRoot ? statusCells(member) : ''}
+        <td class="muted" data-label="Version">${version ? untrusted(version) : '–'}</td>
+        <td class="text muted" data-label="Client URLs">
+          ${member.client_urls?.map((url) => html`<div>${untrusted(url)}</div>`) ?? '–'}
+        </td>
       </tr>`;
   }
 
@@ -206,15 +209,19 @@ function largestLag(members = []) {
 function statusCells({ name, status }) {
   if (!status) {
     return html`
-      <td><span class="dot ${name ? 'danger' : 'warning'}">${name ? 'Not responding' : 'Not started'}</span></td>
-      <td class="number muted">–</td><td class="number optional muted">–</td><td class="muted">–</td>`;
+      <td data-label="State">
+        <span class="badge ${name ? 'danger' : 'warning'}">${name ? 'Not responding' : 'Not started'}</span>
+      </td>
+      <td class="number muted" data-label="Lag">–</td>
+      <td class="number muted" data-label="Revision">–</td>
+      <td class="muted" data-label="Size">–</td>`;
   }
   const { lag, revision, db_size: size = 0, db_size_quota: quota } = status;
   return html`
-    <td><span class="dot ok">Up</span></td>
-    <td class="number">${formatCount(lag)}</td>
-    <td class="number optional">${formatCount(revision)}</td>
-    <td class="size">
+    <td data-label="State"><span class="dot ok">Up</span></td>
+    <td class="number" data-label="Lag">${formatCount(lag)}</td>
+    <td class="number" data-label="Revision">${formatCount(revision)}</td>
+    <td class="size" data-label="Size">
       ${formatSize(size)} <span class="muted">${quota > 0 ? `of ${formatSize(quota)}` : ''}</span>
       ${quota > 0 ? html`
         <progress class=${quotaTone(size, quota)} aria-label="Share of the quota" max=${quota} value=${size}>

@@ -21,9 +21,9 @@ const DEFAULT_DEPTH = '2';
 /** The tables, by the name of their tab. */
 const TABLES = {
   Prefixes: prefixTable,
-  'Largest keys': (report) => keyTable(report, report.largest_keys, 'Largest first, including history.'),
+  'Largest keys': (report) => keyTable(report, report.largest_keys, 'Sorted by size, including history.'),
   'Most rewritten keys': (report) =>
-    keyTable(report, report.most_rewritten_keys, 'Most revisions since the last compaction first.'),
+    keyTable(report, report.most_rewritten_keys, 'Sorted by the number of revisions since the last compaction.'),
   Memory: memoryTable,
 };
 
@@ -92,7 +92,7 @@ class UsageView extends View {
         </header>
         <form class="toolbar" @submit=${this.#submit}>
           <input name="prefix" class="filter" aria-label="Prefix" aria-keyshortcuts="/" spellcheck="false"
-                 autocomplete="off" placeholder="All keys, or enter a prefix" .value=${escapeBytes(this.#prefix)}>
+                 autocomplete="off" placeholder="Prefix (optional)" .value=${escapeBytes(this.#prefix)}>
           <button>Scan</button>
           ${this.#prefix ? html`<a href=${link(parent(this.#prefix), this.#depth)}>Up one level</a>` : ''}
           <span class="spacer"></span>
@@ -117,7 +117,7 @@ class UsageView extends View {
       <dl class="stats">
         ${stat('Keys', formatCount(keys), `with ${plural(revisions, 'revision')}`)}
         ${stat('Live', formatSize(live_bytes), 'current versions')}
-        ${stat('History', formatSize(history_bytes), 'a compaction can free it')}
+        ${stat('History', formatSize(history_bytes), 'compaction can free it')}
         ${stat('Whole store', formatSize(report.db_size), `${formatSize(report.db_size_in_use)} in use${quota}`)}
       </dl>
       <div class="toolbar">
@@ -151,10 +151,10 @@ function prefixTable({ total, prefixes = [], other, omitted_prefixes: omitted },
     return { usage, name: html`${indent}<a class="bytes" href=${link(bytes, depth)}>${label}</a>` };
   });
   if (other.revisions) {
-    rows.push({ usage: other, name: html`<span class="muted">Keys in no listed prefix</span>` });
+    rows.push({ usage: other, name: html`<span class="muted">Keys outside these prefixes</span>` });
   }
-  const note = omitted ? `Smaller prefixes not listed: ${formatCount(omitted)}. The sums include them.` : '';
-  return table('Prefix', rows, total, `Largest first. A prefix includes those within it. ${note}`);
+  const note = omitted ? `Smaller prefixes that are counted but not listed: ${formatCount(omitted)}.` : '';
+  return table('Prefix', rows, total, `Sorted by size. Each prefix includes the longer prefixes below it. ${note}`);
 }
 
 function keyTable({ total }, keys = [], caption) {
@@ -174,24 +174,27 @@ function memoryTable({ memory }) {
   return html`
     <table>
       <caption>
+        Memory used by clients, leases and the key index.
         Heap: ${formatSize(memory.heap_bytes)} of ${formatSize(memory.heap_limit_bytes)}.
         Off-heap: ${formatSize(memory.off_heap_bytes)} of ${formatSize(memory.off_heap_limit_bytes)}.
-        Leases take ${formatSize(memory.lease_bytes)}, and the key index ${formatSize(memory.index_bytes)}.
+        Leases: ${formatSize(memory.lease_bytes)}. Key index: ${formatSize(memory.index_bytes)}.
       </caption>
       <thead>
         <tr>
           <th>Client</th><th class="number">Connections</th><th class="number">Streams</th>
-          <th class="number optional">Requests</th><th class="number optional">Responses</th>
+          <th class="number">Requests</th><th class="number">Responses</th>
         </tr>
       </thead>
       <tbody>
         ${(memory.largest_clients ?? []).map((client) => html`
           <tr>
             <td class="name bytes">${clientName(client)}</td>
-            <td class="number">${formatCount(client.connections)} (${formatSize(client.connection_bytes)})</td>
-            <td class="number">${formatSize(client.stream_bytes)}</td>
-            <td class="number optional">${formatSize(client.request_bytes)}</td>
-            <td class="number optional">${formatSize(client.response_bytes)}</td>
+            <td class="number" data-label="Connections">
+              ${formatCount(client.connections)} (${formatSize(client.connection_bytes)})
+            </td>
+            <td class="number" data-label="Streams">${formatSize(client.stream_bytes)}</td>
+            <td class="number" data-label="Requests">${formatSize(client.request_bytes)}</td>
+            <td class="number" data-label="Responses">${formatSize(client.response_bytes)}</td>
           </tr>`)}
       </tbody>
     </table>`;
@@ -203,14 +206,15 @@ function clientName({ host = 'Not authenticated', user }) {
 
 function table(title, rows, total, caption) {
   if (rows.length === 0) {
-    return emptyState('search', 'Nothing to list', total.revisions ? 'No key has history.' : 'No key takes space here.');
+    const reason = total.revisions ? 'No key has history.' : 'There are no keys under this prefix.';
+    return emptyState('search', 'Nothing to list', reason);
   }
   return html`
     <table>
       <caption>${caption}</caption>
       <thead>
         <tr>
-          <th>${title}</th><th class="optional">Share</th><th class="number optional">Keys</th>
+          <th>${title}</th><th>Share</th><th class="number">Keys</th>
           <th class="number">Live</th><th class="number">History</th><th class="number">Revisions</th>
         </tr>
       </thead>
@@ -218,14 +222,14 @@ function table(title, rows, total, caption) {
         ${rows.map(({ name, usage }) => html`
           <tr>
             <td class="name">${name}</td>
-            <td class="size optional">
+            <td class="size" data-label="Share">
               ${(100 * size(usage) / size(total)).toFixed(1)}%
               <progress aria-hidden="true" max=${size(total)} value=${size(usage)}></progress>
             </td>
-            <td class="number optional">${formatCount(usage.keys)}</td>
-            <td class="number">${formatSize(usage.live_bytes)}</td>
-            <td class="number">${formatSize(usage.history_bytes)}</td>
-            <td class="number">${formatCount(usage.revisions)}</td>
+            <td class="number" data-label="Keys">${formatCount(usage.keys)}</td>
+            <td class="number" data-label="Live">${formatSize(usage.live_bytes)}</td>
+            <td class="number" data-label="History">${formatSize(usage.history_bytes)}</td>
+            <td class="number" data-label="Revisions">${formatCount(usage.revisions)}</td>
           </tr>`)}
       </tbody>
     </table>`;

@@ -57,9 +57,17 @@ class WatchersView extends View {
   #filter = '';
   #state = ALL_STATES;
   #paused = false;
+  #polling;
 
   start() {
-    this.poll(POLL_MILLIS, (signal) => settle(sampleMetrics(signal), this.#list(signal)));
+    this.#pollNow();
+  }
+
+  #pollNow() {
+    this.#polling?.abort();
+    this.#polling = new AbortController();
+    const ended = AbortSignal.any([this.signal, this.#polling.signal]);
+    this.poll(POLL_MILLIS, (signal) => settle(sampleMetrics(this.signal), this.#list(signal)), ended);
   }
 
   get #isFiltered() {
@@ -78,13 +86,20 @@ class WatchersView extends View {
   }
 
   #setFilter(filter, state) {
+    const wasFiltered = this.#isFiltered;
     this.#filter = filter;
     this.#state = state;
+    if (!wasFiltered) { // the listing has only the first rows
+      this.#pollNow();
+    }
     this.update();
   }
 
   #togglePause() {
     this.#paused = !this.#paused;
+    if (!this.#paused) {
+      this.#pollNow();
+    }
     this.update();
   }
 
@@ -120,7 +135,8 @@ class WatchersView extends View {
       return this.error ? errorState(this.error) : loadingState();
     }
     if (this.#listing === null) {
-      return emptyState('lock', 'The list needs the root role', 'It shows the keys and addresses of other users.');
+      const reason = 'It shows the keys and addresses of other users.';
+      return emptyState('lock', 'The list of watchers needs the root role', reason);
     }
     const { total, rows } = this.#listing;
     if (total === 0) {
@@ -130,7 +146,7 @@ class WatchersView extends View {
       [ALL_STATES, state.label].includes(this.#state) && text.includes(this.#filter));
     const shown = matches.slice(0, MAX_ROWS);
     const scope = this.#isFiltered && rows.length < total
-      ? `The filter covers the ${formatCount(rows.length)} watchers with the largest lag.`
+      ? `The filter searches only the ${formatCount(rows.length)} watchers with the largest lag.`
       : '';
     if (shown.length === 0) {
       return emptyState('search', 'No matching watchers', scope || 'Change the filter or the state.');
@@ -140,8 +156,8 @@ class WatchersView extends View {
         <caption>${formatCount(shown.length)} of ${plural(total, 'watcher')}, largest lag first. ${scope}</caption>
         <thead>
           <tr>
-            <th>Keys</th><th>State</th><th class="number">Lag</th><th>Client</th><th class="optional">Stream</th>
-            <th class="number optional">Unread</th>
+            <th>Keys</th><th>State</th><th class="number">Lag</th><th>Client</th><th>Stream</th>
+            <th class="number">Unread</th>
           </tr>
         </thead>
         <tbody>${repeat(shown, ({ id }) => id, tableRow)}</tbody>
@@ -172,29 +188,33 @@ function totals({ streams, watchers, unsynced, victims, maxLag, queuedBytes }) {
     <dl class="stats">
       ${stat('Watchers', show(watchers), streams === undefined ? '' : `on ${plural(streams, 'stream')}`)}
       ${stat('Unsynced', show(unsynced), 'catching up from history', unsynced > 0 ? 'warning' : '')}
-      ${stat('Victims', show(victims), 'waiting for their client', victims > 0 ? 'danger' : '')}
+      ${stat('Victims', show(victims), 'blocked by a slow client', victims > 0 ? 'danger' : '')}
       ${stat('Largest lag', show(maxLag), 'revisions')}
-      ${stat('Unread', show(queuedBytes, formatSize), 'queued for clients')}
+      ${stat('Unread', show(queuedBytes, formatSize), 'events queued for clients')}
     </dl>`;
 }
 
 function tableRow({ watchId, watcher, stream, ranges, state }) {
   const hidden = ranges.length - MAX_RANGES_SHOWN;
   const { truncated, options = [] } = watcher;
-  const notes = [hidden > 0 && plural(hidden, 'more range'), truncated && 'truncated', ...options];
+  const notes = [hidden > 0 && plural(hidden, 'more range'), truncated && 'key truncated', ...options];
   return html`
     <tr>
       <td class="ranges">
         ${ranges.slice(0, MAX_RANGES_SHOWN).map((range) => html`<div>${keyRange(range)}</div>`)}
         <small>${notes.filter(Boolean).join(' · ')}</small>
       </td>
-      <td><span class="badge ${state.tone}">${state.label}</span></td>
-      <td class="number" title="Next revision: ${formatCount(watcher.next_revision)}">${formatCount(watcher.lag)}</td>
-      <td>${stream.user ? untrusted(stream.user) : ''}<small>${stream.client ?? 'Lock or election'}</small></td>
-      <td class="optional">
+      <td data-label="State"><span class="badge ${state.tone}">${state.label}</span></td>
+      <td class="number" data-label="Lag" title="Next revision: ${formatCount(watcher.next_revision)}">
+        ${formatCount(watcher.lag)}
+      </td>
+      <td class="text" data-label="Client">
+        ${stream.user ? untrusted(stream.user) : ''}<small>${stream.client ?? 'Lock or election'}</small>
+      </td>
+      <td data-label="Stream">
         ${stream.subscription ? 'Subscription' : `Watch ${watchId}`}<small>Stream ${stream.id}</small>
       </td>
-      <td class="number optional">${formatSize(stream.queued_bytes)}</td>
+      <td class="number" data-label="Unread">${formatSize(stream.queued_bytes)}</td>
     </tr>`;
 }
 

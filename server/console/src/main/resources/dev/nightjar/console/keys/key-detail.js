@@ -124,10 +124,10 @@ class KeyDetail extends View {
 }
 
 function valueOf(entry, at) {
-  const title = at ? 'This key did not exist then' : 'This key does not exist';
+  const title = at ? 'This key did not exist at that time' : 'This key does not exist';
   return entry
     ? html`<value-viewer .value=${entry.value}></value-viewer>`
-    : emptyState('key', title, 'If it has been deleted, its history may still have its values.');
+    : emptyState('key', title, 'If the key was deleted, you may find its earlier values under History.');
 }
 
 function metadata({ createRevision, modRevision, version, value, lease }, at) {

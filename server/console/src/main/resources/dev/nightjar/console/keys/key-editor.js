@@ -11,7 +11,7 @@ import { putIfUnchanged } from '../store.js';
 import { View } from '../view.js';
 import { errorNotice, segmented, warningNotice } from '../widgets.js';
 import { renderDiff } from './diff.js';
-import { jsonBreakage } from './value-format.js';
+import { syntaxError } from './syntax.js';
 
 /** The notations in which a value can be edited. `format` returns null if the notation would corrupt the value. */
 const NOTATIONS = {
@@ -57,10 +57,10 @@ class KeyEditor extends View {
   /** @type {{key: string, current: ?import('../store.js').Entry, diff: unknown} | undefined} */
   #conflict;
 
-  /** @type {{value: string, error: string, overwrite: boolean} | undefined} a save that awaits confirmation */
-  #brokenJson;
+  /** @type {{value: string, error: object, overwrite: boolean} | undefined} a save that awaits confirmation */
+  #invalid;
 
-  /** The draft that the user wants to save although it is not JSON. */
+  /** The draft that the user wants to save although it has a syntax error. */
   #confirmedValue;
 
   start() {
@@ -118,15 +118,15 @@ class KeyEditor extends View {
   async #save(overwrite) {
     this.#busy = true;
     this.#error = undefined;
-    this.#brokenJson = undefined;
+    this.#invalid = undefined;
     this.update();
     try {
       const key = this.key ?? unescapeBytes(this.querySelector('input').value);
       const value = this.#draft();
       const expected = overwrite && key === this.#conflict.key ? this.#conflict.current : this.expected;
-      const error = value === this.#confirmedValue ? null : jsonBreakage(expected?.value ?? '', value);
+      const error = value === this.#confirmedValue ? null : syntaxError(key, expected?.value ?? '', value);
       if (error) {
-        this.#brokenJson = { value, error, overwrite };
+        this.#invalid = { value, error, overwrite };
       } else {
         await this.#write(key, value, expected);
       }
@@ -146,14 +146,14 @@ class KeyEditor extends View {
     }
   }
 
-  #saveBrokenJson() {
-    this.#confirmedValue = this.#brokenJson.value;
-    this.#save(this.#brokenJson.overwrite);
+  #saveInvalid() {
+    this.#confirmedValue = this.#invalid.value;
+    this.#save(this.#invalid.overwrite);
   }
 
   #onInput() {
     this.#dirty = true;
-    this.#brokenJson = undefined;
+    this.#invalid = undefined;
     this.update();
   }
 
@@ -185,18 +185,17 @@ class KeyEditor extends View {
         <textarea class="mono" aria-label="Value" spellcheck="false" .value=${this.#initialText}></textarea>
         ${errorNotice(this.#error)}
         ${this.#conflict ? this.#conflictNotice(this.#conflict) : ''}
-        ${this.#brokenJson
-          ? warningNotice(`Not saved: the stored value is JSON, and yours is not. ${this.#brokenJson.error}.`) : ''}
+        ${this.#invalid ? syntaxNotice(this.#invalid.error) : ''}
         <div class="toolbar">
           <button class="primary" ?hidden=${this.#conflict && this.key} ?disabled=${this.#busy}>Save</button>
           ${this.#conflict ? html`
             <button type="button" class="primary danger" ?disabled=${this.#busy} @click=${() => this.#save(true)}>
               ${this.#conflict.current ? 'Overwrite' : 'Create again'}
             </button>` : ''}
-          ${this.#brokenJson ? html`<button type="button" @click=${this.#saveBrokenJson}>Save anyway</button>` : ''}
+          ${this.#invalid ? html`<button type="button" @click=${this.#saveInvalid}>Save anyway</button>` : ''}
           <button type="button" @click=${() => this.#close()}>Cancel</button>
         </div>
-        ${this.#conflict?.diff ? html`<h2>From the stored value to yours</h2>${this.#conflict.diff}` : ''}
+        ${this.#conflict?.diff ? html`<h2>How your value differs from the stored one</h2>${this.#conflict.diff}` : ''}
       </form>`;
   }
 
@@ -207,6 +206,10 @@ class KeyEditor extends View {
     }
     return warningNotice(`Not saved: ${reason}.`);
   }
+}
+
+function syntaxNotice({ format, detail }) {
+  return warningNotice(`Not saved: the value is not valid ${format}. ${detail}.`);
 }
 
 customElements.define('key-editor', KeyEditor);

@@ -94,7 +94,7 @@ class KeyHistory extends View {
     try {
       const log = await logOf(this.key, revisions.at(-1).revision, revisions[0].revision, this.signal);
       log.entries.forEach(({ revision, time_ms: time, author }) => this.#log.set(BigInt(revision), { time, author }));
-      this.#logNote = log.authorsHidden ? 'Authors need write permission.' : undefined;
+      this.#logNote = log.authorsHidden ? 'You need write permission to see authors.' : undefined;
     } catch (error) {
       this.#logNote = `Failed to load times and authors: ${error.message}`;
     }

@@ -29,11 +29,11 @@ export async function findRevision(at, signal) {
     return { revision: BigInt(found.revision), oldest: BigInt(found.oldest_revision) };
   }
   if (!found.oldest_revision) {
-    return { problem: 'This cluster has recorded no times yet. Data from etcd has none.' };
+    return { problem: 'No revision has a recorded time yet. Revisions that were written by etcd have no time.' };
   }
   const reason = found.compacted
     ? 'The history of that time has been compacted.'
-    : 'No revision has a time that early. Data from etcd has no times.';
+    : 'No revision is known to be that old. Revisions that were written by etcd have no time.';
   // Rounded up, so that it can be entered.
   const oldest = formatTime(Math.ceil(Number(found.oldest_time_ms ?? 0) / 1000) * 1000);
   return { problem: `${reason} The oldest available time is ${oldest}.` };
@@ -59,7 +59,7 @@ function onSubmit(event) {
 
 /** Says that the view is not live, and links to the current state of the selected key. */
 export function pastNotice(at, revision, key) {
-  const text = revision ? `Revision ${revision}, as of ${formatTime(Date.parse(at))}.` : '';
+  const text = revision ? `Showing the keys as of ${formatTime(Date.parse(at))}, at revision ${revision}.` : '';
   return html`
     <p class="notice accent past" role="status">
       ${icon('timer')}<span>${text} <a href=${href('keys', { key })}>Back to now</a></span>

@@ -14,7 +14,7 @@ import { get, restoreIfUnchanged, timeToLive } from '../store.js';
 import { View } from '../view.js';
 import { errorNotice, loadingState, warningNotice } from '../widgets.js';
 import { renderDiff } from './diff.js';
-import { jsonBreakage } from './value-format.js';
+import { syntaxError } from './syntax.js';
 
 const LEASE_NOT_FOUND = 'etcdserver: requested lease not found';
 
@@ -118,18 +118,18 @@ class RestoreDialog extends View {
   #describe(plan) {
     const { old, current, diff } = plan;
     const change = current ? `was changed at revision ${current.modRevision}` : 'has been deleted';
-    const jsonError = jsonBreakage(current?.value ?? '', old.value);
+    const invalid = syntaxError(this.key, current?.value ?? '', old.value);
     const warnings = [
       this.#hasConflict && `Not restored: the key ${change}.`,
       leaseWarning(plan),
-      jsonError && `The stored value is JSON, and this version is not. ${jsonError}.`,
+      invalid && `This version is not valid ${invalid.format}. ${invalid.detail}.`,
       (isKubernetes(old.value) || describeEncryption(old.value))
-        && 'This bypasses the validation and admission control of Kubernetes.',
+        && 'A restore bypasses the validation and admission control of Kubernetes.',
     ];
     return html`
       <p>
-        The value of revision ${`${old.modRevision}`} is written as a new revision.
-        ${current ? `It replaces that of revision ${current.modRevision}.` : 'This creates the key again.'}
+        The value of revision ${`${old.modRevision}`} will be written as a new revision.
+        ${current ? `It replaces the current value, from revision ${current.modRevision}.` : 'This creates the key again.'}
       </p>
       ${diff}
       ${warnings.filter(Boolean).map(warningNotice)}`;
@@ -138,12 +138,12 @@ class RestoreDialog extends View {
 
 function leaseWarning({ old, current, leaseEnded }) {
   if (leaseEnded) {
-    return `The lease ${formatId(old.lease)} of this version has ended. Without a lease, the key never expires: `
-      + 'if it belongs to a lock or an election, it blocks that until it is deleted.';
+    return `The lease ${formatId(old.lease)} of this version has ended. Without a lease, the key never expires. `
+      + 'If the key belongs to a lock or an election, all other clients will wait until you delete it.';
   }
   if (old.lease) {
-    return `The key gets the lease ${formatId(old.lease)} of this version, and is deleted when that ends. `
-      + 'Restoring a key of a lock or an election can break it.';
+    return `The key gets the lease ${formatId(old.lease)} of this version, and is deleted when that lease ends. `
+      + 'If the key belongs to a lock or an election, a restore can break that lock or election.';
   }
   return current?.lease
     ? `This version has no lease. The key loses the lease ${formatId(current.lease)}, and never expires.`

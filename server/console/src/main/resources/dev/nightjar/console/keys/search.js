@@ -71,7 +71,7 @@ export class Search {
       return { label: `${this.#error.message} Try again`, activate: () => this.#run() };
     }
     if (this.#outdated) {
-      return { label: 'May be outdated. Search again', activate: () => this.#restart() };
+      return { label: 'The results may be outdated. Search again', activate: () => this.#restart() };
     }
     if (this.#isFull) {
       return { label: `Showing the first ${MAX_MATCHES} matches` };

@@ -11,7 +11,6 @@ import { escapeBytes, INVISIBLE, toHex, toText } from '../bytes.js';
 export const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s"{}[\],:]+/g;
 
 const INVISIBLE_CHARACTERS = new RegExp(`(?![\\n\\t])${INVISIBLE.source}`, 'gu');
-const HEX_ROW_BYTES = 16;
 
 /** Keeps the size of deeply nested JSON linear. */
 const MAX_INDENT_LEVELS = 20;
@@ -51,12 +50,8 @@ export function formatJson(bytes) {
   }).join(''));
 }
 
-/** @returns {?string} the syntax error, if a JSON object or array would be replaced by something that is not JSON */
-export function jsonBreakage(before, after) {
-  return /^\s*[[{]/.test(before) && jsonError(before) === null ? jsonError(after) : null;
-}
-
-function jsonError(bytes) {
+/** @returns {?string} the syntax error, or null if the value is JSON */
+export function jsonError(bytes) {
   const text = toText(bytes);
   if (text === null) {
     return 'It is not UTF-8';
@@ -70,17 +65,18 @@ function jsonError(bytes) {
 }
 
 /** Returns rows of an offset, the bytes in hex, and those that are printable ASCII. */
-export function formatHex(bytes) {
+export function formatHex(bytes, rowBytes = 16) {
   const rows = [];
-  for (let offset = 0; offset < bytes.length; offset += HEX_ROW_BYTES) {
-    const row = bytes.slice(offset, offset + HEX_ROW_BYTES);
-    const hex = toHex(row, ' ').padEnd(3 * HEX_ROW_BYTES);
+  for (let offset = 0; offset < bytes.length; offset += rowBytes) {
+    const row = bytes.slice(offset, offset + rowBytes);
+    const hex = toHex(row, ' ').padEnd(3 * rowBytes);
     rows.push(`${offset.toString(16).padStart(8, '0')}  ${hex} ${row.replace(/[^ -~]/g, '.')}`);
   }
   return rows.join('\n');
 }
 
-function spellOutInvisible(text) {
+/** Replaces each invisible character with its code point. */
+export function spellOutInvisible(text) {
   return text.replace(
     INVISIBLE_CHARACTERS,
     (character) => `‹U+${character.codePointAt(0).toString(16).toUpperCase().padStart(4, '0')}›`);

@@ -21,6 +21,10 @@ const PREVIEW_CHARACTERS = 64_000;
 /** A hex dump has about five characters per byte, so this exceeds the preview. */
 const HEX_PREVIEW_BYTES = PREVIEW_CHARACTERS / 4;
 
+/** The width of a character of a hex dump and the padding around the dump, in pixels. Both are rounded up. */
+const HEX_CHARACTER_WIDTH = 7.7;
+const HEX_PADDING = 34;
+
 class ValueViewer extends View {
   #value;
   #json;
@@ -31,6 +35,7 @@ class ValueViewer extends View {
   /** Undefined until the user has chosen one. */
   #chosenFormat;
   #showsAll = false;
+  #hexRowBytes = 16;
 
   /** @param {string} value a byte string */
   set value(value) {
@@ -39,6 +44,23 @@ class ValueViewer extends View {
       this.#json = formatJson(value);
       this.#decode(value);
       this.update();
+    }
+  }
+
+  start() {
+    const observer = new ResizeObserver(() => this.#fitHexRows());
+    observer.observe(this);
+    this.signal.addEventListener('abort', () => observer.disconnect());
+  }
+
+  /** A row has four characters for each byte, and eleven for the offset and the gaps. */
+  #fitHexRows() {
+    const characters = (this.clientWidth - HEX_PADDING) / HEX_CHARACTER_WIDTH;
+    const rowBytes = [16, 8].find((bytes) => 4 * bytes + 11 <= characters) ?? 4;
+    if (rowBytes !== this.#hexRowBytes) {
+      this.#hexRowBytes = rowBytes;
+      // Changing the height during the observer's callback would be reported as a loop.
+      requestAnimationFrame(() => this.update());
     }
   }
 
@@ -71,7 +93,7 @@ class ValueViewer extends View {
       return rowsToText(this.#rows);
     }
     if (format === 'Hex') {
-      return formatHex(this.#showsAll ? this.#value : this.#value.slice(0, HEX_PREVIEW_BYTES));
+      return formatHex(this.#showsAll ? this.#value : this.#value.slice(0, HEX_PREVIEW_BYTES), this.#hexRowBytes);
     }
     return format === 'JSON' ? this.#json : formatText(this.#value);
   }
@@ -102,7 +124,7 @@ class ValueViewer extends View {
         ${segmented('Format', formats, format, (name) => this.#choose(name, false))}
         ${isLong && !this.#showsAll ? html`
           <span class="spacer"></span>
-          <span class="muted">Only the start is shown.</span>
+          <span class="muted">Only the start of the value is shown.</span>
           <button @click=${() => this.#choose(format, true)}>Show all ${formatSize(this.#value.length)}</button>` : ''}
       </div>
       <pre class="value bytes ${format.toLowerCase()}">${content}</pre>`;

@@ -6,7 +6,7 @@
 /** @file The Leases view: locks with their holders and waiters, and leases with their keys. */
 
 import { abbreviate, escapeBytes, unescapeBytes } from '../bytes.js';
-import { pollNotice } from '../dashboard/common.js';
+import { pollNotice, settle } from '../dashboard/common.js';
 import { formatCount, plural } from '../format.js';
 import { leaseLink, ttlBadge } from '../keys/lease-status.js';
 import { keyed } from '../lib/directives/keyed.js';
@@ -42,9 +42,6 @@ class LeasesView extends View {
   #queues;
   #times;
 
-  /** The results of {@link describeContender} for the visible locks, which do not change, by {@link contenderId}. */
-  #contenders = new Map();
-
   /** The earliest times of the next reads. */
   #due;
   #polling;
@@ -76,16 +73,17 @@ class LeasesView extends View {
     this.update();
   }
 
-  /** Sends one request at a time, which leaves the browser's other connections to the shell. */
+  /** Sends at most two requests at a time, which leaves the browser's other connections to the shell. */
   async #refresh(signal) {
     await this.#ifDue('listing', async () => {
       const listing = await (this.#id === undefined ? listLeases(this.#prefix, signal) : findLease(this.#id, signal));
       signal.throwIfAborted();
       this.#listing = listing;
     });
-    await this.#ifDue('queues', async () => {
-      this.#queues = await readEach(this.#page('locks').rows, lockQueue, signal);
-    });
+    await settle(this.#readLocks(signal), this.#readTimes(signal));
+  }
+
+  async #readTimes(signal) {
     try {
       this.#times = await readEach(this.#page('leases').rows.map(({ id }) => id), timeToLive, signal);
     } catch (error) {
@@ -93,20 +91,42 @@ class LeasesView extends View {
       throw error;
     }
     this.update();
-    await this.#describeContenders(signal);
   }
 
-  async #describeContenders(signal) {
-    const known = this.#contenders;
-    const visible = [...this.#queues].flatMap(([prefix, queue]) =>
-      (queue?.entries ?? []).map((entry, index) => ({ id: contenderId(prefix, entry, index), prefix, entry, index })));
-    this.#contenders = new Map(visible.filter(({ id }) => known.has(id)).map(({ id }) => [id, known.get(id)]));
-    const deadline = performance.now() + POLL_MILLIS;
-    for (const { id, prefix, entry, index } of visible.filter((contender) => !known.has(contender.id))) {
-      this.#contenders.set(id, await describeContender(prefix, entry, index === 0, signal));
-      if (performance.now() > deadline) { // the rest follows the next TTLs
-        break;
+  /**
+   * Shows a queue only together with the names of its holder and waiters. The names need a quorum, so after a failure the
+   * remaining queues are shown without them.
+   */
+  async #readLocks(signal) {
+    const prefixes = this.#page('locks').rows;
+    this.#queues = new Map([...this.#queues].filter(([prefix]) => prefixes.includes(prefix)));
+    if (this.#queues.size < prefixes.length) {
+      this.#due.queues = 0;
+    }
+    let queues = [];
+    await this.#ifDue('queues', async () => {
+      queues = await readEach(prefixes, lockQueue, signal);
+    });
+    let failure;
+    for (const [prefix, queue] of queues) {
+      // The description of a contender does not change.
+      const known = this.#queues.get(prefix)?.contenders;
+      const contenders = new Map();
+      for (const [index, entry] of queue?.entries.entries() ?? []) {
+        const id = contenderId(entry, index);
+        const describe = () => describeContender(prefix, entry, index === 0, queue.revision, signal);
+        try {
+          contenders.set(id, known?.get(id) ?? (failure ? undefined : await describe()));
+        } catch (error) {
+          failure = error;
+        }
       }
+      signal.throwIfAborted();
+      this.#queues.set(prefix, queue && { ...queue, contenders });
+      this.update();
+    }
+    if (failure) {
+      throw failure;
     }
   }
 
@@ -129,7 +149,7 @@ class LeasesView extends View {
 
   #turnPage(table, index) {
     this.#pages[table] = index;
-    this.#restart({ ...this.#due, queues: 0 });
+    this.#restart(this.#due);
   }
 
   #onSubmit(event) {
@@ -147,14 +167,14 @@ class LeasesView extends View {
         <header class="toolbar">
           <h1>${this.#id === undefined ? 'Leases' : html`Lease ${leaseLink(this.#id)}`}</h1>
           ${this.#id === undefined
-            ? html`<span class="muted">With their keys, locks and elections</span>`
+            ? html`<span class="muted">Leases with their keys, locks and elections</span>`
             : html`<a href=${href('leases')}>All leases</a>`}
           ${this.#listing?.isPartial ? html`<span class="badge">Limited by your roles</span>` : ''}
         </header>
         <form class="toolbar" ?hidden=${this.#id !== undefined} @submit=${this.#onSubmit}>
           ${keyed(this.#prefix, html`
             <input name="prefix" class="filter mono" value=${escapeBytes(this.#prefix)} aria-label="Prefix"
-                   placeholder="Prefix; empty for all keys" aria-keyshortcuts="/" spellcheck="false"
+                   placeholder="Prefix (optional)" aria-keyshortcuts="/" spellcheck="false"
                    autocomplete="off">`)}
           <button>Show</button>
         </form>
@@ -163,11 +183,12 @@ class LeasesView extends View {
   }
 
   #content({ leases, locks, isTruncated }) {
-    const none = `No key ${this.#prefix ? 'under this prefix ' : ''}that you may read has a lease.`;
+    const none = `None of the keys that you may read ${this.#prefix ? 'under this prefix ' : ''}has a lease.`;
     return html`
       ${pollNotice(this.error)}
       ${isTruncated
-        ? warningNotice('Too many keys to scan: keys and locks may be missing. Enter a longer prefix.') : ''}
+        ? warningNotice('There are too many keys to scan, so some keys and locks may be missing. Enter a longer prefix.')
+        : ''}
       ${locks.length > 0 ? this.#table('locks', 'lock', ['Lock or election', 'Holder', 'Waiters'], this.#lockRow) : ''}
       ${leases.length > 0
         ? this.#table('leases', 'lease', ['Lease', 'Time to live', 'Keys'], this.#leaseRow)
@@ -202,15 +223,15 @@ class LeasesView extends View {
     const name = html`<td class="keys"><span class="bytes">${abbreviate(prefix.slice(0, -1)) || '∅'}</span></td>`;
     if (!queue?.entries.length) {
       const reason = queue === null ? 'Your roles do not allow reading all keys of this lock.' : 'Released';
-      return html`<tr>${name}<td colspan="2" class="muted">${queue === undefined ? '' : reason}</td></tr>`;
+      return html`<tr>${name}<td colspan="2" class="muted">${queue === undefined ? 'Loading…' : reason}</td></tr>`;
     }
     const [holder, ...waiters] = queue.entries
-      .map((entry, index) => contender(prefix, entry, this.#contenders.get(contenderId(prefix, entry, index))));
+      .map((entry, index) => contender(prefix, entry, queue.contenders.get(contenderId(entry, index))));
     return html`
       <tr>
         ${name}
-        <td>${holder}</td>
-        <td>
+        <td data-label="Holder">${holder}</td>
+        <td data-label="Waiters">
           ${waiters.length > 0
             ? html`<ol>${waiters.map((waiter) => html`<li>${waiter}</li>`)}</ol>`
             : html`<span class="muted">None</span>`}
@@ -225,8 +246,8 @@ class LeasesView extends View {
     return html`
       <tr>
         <td>${leaseLink(id)}</td>
-        <td>${this.#times.has(id) ? ttlBadge(this.#times.get(id)) : ''}</td>
-        <td class="keys">
+        <td data-label="Time to live">${this.#times.has(id) ? ttlBadge(this.#times.get(id)) : ''}</td>
+        <td class="keys" data-label="Keys">
           ${shown.map((key) => html`<div>${keyLink(key, abbreviate(key))}</div>`)}
           ${keys.length > 0 ? '' : html`<span class="muted">${isPartial || isTruncated ? 'None found' : 'None'}</span>`}
           ${more(keys.length - shown.length, 'more key')}
@@ -244,14 +265,14 @@ async function readEach(ids, read, signal) {
   return results;
 }
 
-function contenderId(prefix, { key, modRevision }, index) {
-  return `${modRevision} ${index === 0} ${prefix.length} ${key}`;
+function contenderId({ key, modRevision }, index) {
+  return `${modRevision} ${index === 0} ${key}`;
 }
 
 /** A key that does not belong to the lock also takes a place in its queue, such as that of a lock nested in it. */
 function contender(prefix, { key, lease, createRevision }, { author, joined, acquired, value } = {}) {
   const revision = `joined at rev ${createRevision}`;
-  const time = acquired ? html`holds it since ${revisionTime(acquired)}` : joined && html`joined ${revisionTime(joined)}`;
+  const time = acquired ? html`acquired ${revisionTime(acquired)}` : joined && html`joined ${revisionTime(joined)}`;
   return html`
     ${value ? html`<div class="bytes">${value}</div>` : ''}
     <div>${revisionAuthor(author)} <span class="muted">${time}</span></div>

@@ -66,7 +66,7 @@ export async function findLease(id, signal) {
 /**
  * Returns the holder of a lock and its first waiters. As in etcd's clients, every key under the prefix counts.
  *
- * @returns {Promise<?{entries: import('../store.js').Entry[], count: number}>} null if the user may not read them all
+ * @returns {Promise<?object>} the result of {@link oldestEntries}, or null if the user may not read all the keys
  */
 export function lockQueue(prefix, signal) {
   return unlessDenied(oldestEntries(prefixRange(prefix), MAX_QUEUE_ENTRIES, signal));
@@ -76,14 +76,15 @@ export function lockQueue(prefix, signal) {
  * Returns who has created a key in a lock's queue and when, and for the holder also its value, which in an election names
  * the leader, and since when it holds the lock. What has been compacted is undefined. This needs a quorum.
  *
+ * @param {bigint} readAt the revision at which the queue was read, because the holder may have released the lock since
  * @returns {Promise<{author?: object, joined?: string, acquired?: string, value?: string}>}
  */
-export async function describeContender(prefix, { key, createRevision }, isHolder, signal) {
+export async function describeContender(prefix, { key, createRevision }, isHolder, readAt, signal) {
   const { author, time_ms: joined } = await entryAt(keyRange(key), createRevision, signal) ?? {};
   if (!isHolder) {
     return { author, joined };
   }
-  const value = abbreviate((await get(key, {}, signal))?.value ?? '', MAX_VALUE_BYTES);
+  const value = abbreviate((await get(key, { revision: readAt }, signal))?.value ?? '', MAX_VALUE_BYTES);
   const revision = await acquiredAt(prefix, createRevision, signal);
   const release = revision > createRevision ? await entryAt(prefixRange(prefix), revision, signal) : undefined;
   const acquired = revision === createRevision ? joined : release?.type === 'DELETE' && release.time_ms;

@@ -142,7 +142,7 @@ class LogView extends View {
         <span>${plural(this.#log?.rows.length ?? 0, 'revision')}</span>
         ${this.#log && !covers(this.#ranges, prefixRange(this.#filter.prefix))
           ? html`<span class="badge">Limited by your roles</span>` : ''}
-        ${this.#log?.authorsHidden ? html`<span class="badge">Authors need write permission</span>` : ''}
+        ${this.#log?.authorsHidden ? html`<span class="badge">You need write permission to see authors</span>` : ''}
         <span class="spacer"></span>
         ${this.#paused ? html`<span class="dot">Paused</span>` : ''}
         ${!this.#paused && this.#log && !this.error ? html`<span class="dot ok">Live</span>` : ''}
@@ -182,10 +182,11 @@ class LogView extends View {
     }
     const { rows, next, compacted } = this.#log;
     const end = compacted > 0n
-      ? `History before revision ${compacted} has been compacted, except for the values that keys still had then.`
+      ? `History before revision ${compacted} has been compacted. `
+        + 'Only the puts that were still current at that revision remain.'
       : 'No older changes match.';
     if (rows.length === 0 && next === 0n && !this.error) {
-      return emptyState('history', 'No matching changes', compacted > 0n ? end : 'New ones appear here as they happen.');
+      return emptyState('history', 'No matching changes', compacted > 0n ? end : 'New changes appear here as they happen.');
     }
     return html`
       ${errorNotice(this.error)}

@@ -58,7 +58,8 @@ class RevisionDetail extends View {
       const keys = this.#keys;
       const ranges = keys?.map((key) => keyRange(key)) ?? await rangesOf(this.#prefix, this.signal);
       if (await hasChangedAfter(ranges, this.row.revision, this.signal)) {
-        this.#laterChanges = warningNotice(`${keys ? 'These keys' : 'Keys with this prefix'} have changed since. That is undone too.`);
+        const subject = keys ? 'These keys' : 'Keys with this prefix';
+        this.#laterChanges = warningNotice(`${subject} have changed again. The command also undoes the later changes.`);
       }
     } catch (error) {
       this.#laterChanges = errorNotice(error);
@@ -89,7 +90,7 @@ class RevisionDetail extends View {
     const { value: before = '', lease } = (version === 1n ? null : await entryAt(revision - 1n)) ?? {};
     return html`
       ${before === '' && after === '' ? html`<p class="value muted">The value is empty.</p>` : await renderDiff(before, after)}
-      ${lease ? html`<p class="muted">The key had a lease, and can be reverted only while that exists.</p>` : ''}`;
+      ${lease ? html`<p class="muted">The key had a lease, and can be reverted only while that lease exists.</p>` : ''}`;
   }
 
   render() {
@@ -116,19 +117,25 @@ class RevisionDetail extends View {
   #undo() {
     const { revision, author } = this.row;
     if (author?.kind === 'LEASE') {
-      return html`<p class="muted">These keys ended with their lease. Restore one from its history, without a lease.</p>`;
+      return html`<p class="muted">
+        These keys were deleted because their lease ended. To bring a key back without a lease, restore it from its history.
+      </p>`;
     }
     if (revision <= this.compacted) {
-      return html`<p class="muted">The state before this revision has been compacted. Only a backup has it.</p>`;
+      return html`<p class="muted">
+        The state before this revision has been compacted. You can restore it only from a backup.
+      </p>`;
     }
     const [keys, prefix] = [this.#keys, this.#prefix];
     return html`
       <pre class="value bytes command" tabindex="0">${command(keys, prefix, revision)}</pre>
       <p class="muted">
-        It returns ${keys ? plural(keys.length, 'key') : 'all keys with this prefix'} to revision ${`${revision - 1n}`}, and asks first.
+        This command reverts ${keys ? plural(keys.length, 'key') : 'all keys with this prefix'}
+        to revision ${`${revision - 1n}`}. It asks for confirmation first.
         ${this.kind ? 'The revision may also have changes that the filter hides.' : ''}
       </p>
-      ${!keys && (prefix === '' || prefix === '/') ? warningNotice('This reverts the whole store, locks included. Narrow the prefix first.') : ''}
+      ${!keys && (prefix === '' || prefix === '/')
+        ? warningNotice('This command reverts the whole store, including locks. Use a longer prefix.') : ''}
       ${this.#laterChanges}`;
   }
 }

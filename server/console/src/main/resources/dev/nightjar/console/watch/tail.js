@@ -102,7 +102,8 @@ export class Tail {
   #gap(reason, revision) {
     const gap = reason === 'COMPACTED'
       ? `Changes in revisions ${this.revision + 1n} to ${revision} are missing: history was compacted.`
-      : `The store was replaced, as by a restore, or your permissions changed. Continuing after revision ${revision}.`;
+      : `Changes may be missing: the store was restored or replaced, or your permissions changed. `
+        + `The list continues after revision ${revision}.`;
     return { gap };
   }
 }

@@ -82,7 +82,7 @@ class WatchView extends View {
         <label class="field">
           ${icon('pulse')}
           ${keyed(prefix, html`
-            <input name="prefix" class="mono" value=${escapeBytes(prefix)} placeholder="Prefix; empty for all keys"
+            <input name="prefix" class="mono" value=${escapeBytes(prefix)} placeholder="Prefix (optional)"
                    aria-label="Prefix" aria-keyshortcuts="/" spellcheck="false" autocomplete="off">`)}
         </label>
         <button class="primary">Watch</button>
@@ -96,7 +96,7 @@ class WatchView extends View {
       <footer>
         <span>${plural(eventCount, 'event')}${eventCount > MAX_ROWS ? `, showing the latest ${MAX_ROWS}` : ''}</span>
         ${isPartial ? html`<span class="badge">Limited by your roles</span>` : ''}
-        ${authorsHidden ? html`<span class="badge">Authors need write permission</span>` : ''}
+        ${authorsHidden ? html`<span class="badge">You need write permission to see authors</span>` : ''}
         <span class="spacer"></span>
         ${revision ? html`<span>rev ${`${revision}`}</span>` : ''}
         ${this.#status()}
@@ -122,7 +122,7 @@ class WatchView extends View {
       return revision
         ? emptyState('pulse', 'Waiting for changes', html`
           Puts and deletes under this prefix appear here from now on.
-          Earlier ones are in <a href=${href('log', { prefix })}>the log</a>.`)
+          Earlier changes are in <a href=${href('log', { prefix })}>the log</a>.`)
         : loadingState();
     }
     return html`

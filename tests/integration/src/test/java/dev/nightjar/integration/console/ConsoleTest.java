@@ -58,13 +58,14 @@ class ConsoleTest {
         run("log.mjs", Installation.script());
     }
 
-    @Test
-    void cluster_view_tests_pass(@TempDir Path directory)
+    @ParameterizedTest
+    @ValueSource(strings = {"cluster.mjs", "layout.mjs"})
+    void tests_with_several_members_pass(String script, @TempDir Path directory)
             throws IOException, InterruptedException, ConfigException, StartupException {
         try (NightjarServer _ =
                 join(directory.resolve("replica"), "<script>alert(1)</script>" + Character.toString(0x202e), true)) {
             join(directory.resolve("learner"), "stopped", false).close();
-            run("cluster.mjs");
+            run(script);
         }
     }
 
