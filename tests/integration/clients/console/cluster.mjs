@@ -124,6 +124,7 @@ browserTest('a_user_without_the_root_role_sees_members_and_alarms_but_no_lag', a
   await page.getByRole('alert').filter({ hasText: 'NOSPACE alarm on' }).waitFor();
   await row(page, 'Leader', 'this member', VERSION).waitFor();
   assert.equal(await row(page, 'Non-voting').count(), 2);
+  assert.equal(await row(page, 'Voter').count(), 2);
   assert.equal(await page.getByText('--backup-url').count(), 0);
 });
 

@@ -20,6 +20,8 @@ import { metrics, sampleMetrics } from './metrics.js';
 const ROLES = {
   LEADER: { label: 'Leader', tone: 'accent', votes: true },
   FOLLOWER: { label: 'Follower', votes: true },
+  // The member list does not say whether a voter is running, so it must not be called a follower.
+  VOTER: { label: 'Voter', votes: true },
   LEARNER: { label: 'Learner' },
   READ_REPLICA: { label: 'Read replica' },
   // etcd's member list does not tell the two apart.
@@ -177,7 +179,7 @@ async function listMembers(leader, signal) {
   // Behind a load balancer, the call can reach an older member that lacks the method.
   const local = await call('/nightjar/v1/admin/version', {}, signal).catch(() => ({}));
   return members.map(({ ID, name, clientURLs, isLearner }) => {
-    const voterRole = ID === leader ? 'LEADER' : 'FOLLOWER';
+    const voterRole = ID === leader ? 'LEADER' : 'VOTER';
     const version = ID === local.member_id ? local.nightjar_version : undefined;
     return { id: ID, name, version, client_urls: clientURLs, role: isLearner ? 'NON_VOTING' : voterRole };
   });
