@@ -4,6 +4,7 @@
  */
 package dev.nightjar.junit;
 
+import com.google.protobuf.ByteString;
 import dev.nightjar.junit.internal.ClusterSpec;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
@@ -61,11 +62,15 @@ public abstract sealed class ClusterBuilder<B extends ClusterBuilder<B>>
 
     /** Adds a key that exists at the start and after each {@link NightjarCluster#reset}. */
     public final B seed(String key, String value) {
+        addSeed(ByteString.copyFromUtf8(key), ByteString.copyFromUtf8(Objects.requireNonNull(value, "value")));
+        return self();
+    }
+
+    private void addSeed(ByteString key, ByteString value) {
         if (key.isEmpty()) {
             throw new IllegalArgumentException("a seed key is empty");
         }
-        seed.put(key, Objects.requireNonNull(value, "value"));
-        return self();
+        seed.put(ClusterSpec.encode(key), ClusterSpec.encode(value));
     }
 
     /** Adds keys that exist at the start and after each {@link NightjarCluster#reset}. */
@@ -77,7 +82,10 @@ public abstract sealed class ClusterBuilder<B extends ClusterBuilder<B>>
     /**
      * Adds the keys of a {@linkplain java.util.Properties#load(java.io.Reader) properties file} or a YAML file, in UTF-8.
      *
-     * <p>A YAML file is one map. The keys of nested maps are joined with a slash, so {@code app: {color: green}} sets
+     * <p>A YAML file can be the output of {@code nightjar ctl export}, whose keys and values may be binary. It is
+     * recognized by its line {@code nightjar-export: 1}.
+     *
+     * <p>Any other YAML file is one map. The keys of nested maps are joined with a slash, so {@code app: {color: green}} sets
      * {@code app/color}. Values are stored as written, and cannot be lists.
      *
      * @param name of a resource, relative to the root of the class path; ends in {@code .properties}, {@code .yaml} or
@@ -85,7 +93,8 @@ public abstract sealed class ClusterBuilder<B extends ClusterBuilder<B>>
      * @throws IllegalArgumentException if the resource is missing or malformed, or has another extension
      */
     public final B seedResource(String name) {
-        return seed(SeedResource.read(name, resourceLoader()));
+        SeedResource.read(name, resourceLoader()).forEach(this::addSeed);
+        return self();
     }
 
     static ClassLoader resourceLoader() {

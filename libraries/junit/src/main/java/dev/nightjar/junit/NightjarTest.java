@@ -54,8 +54,8 @@ public @interface NightjarTest {
     String[] seed() default {};
 
     /**
-     * A properties or YAML file on the class path with initial keys; see {@link ClusterBuilder#seedResource}. Keys of
-     * {@link #seed} override it.
+     * A properties or YAML file on the class path with initial keys, such as the output of {@code nightjar ctl export};
+     * see {@link ClusterBuilder#seedResource}. Keys of {@link #seed} override it.
      */
     String seedResource() default "";
 

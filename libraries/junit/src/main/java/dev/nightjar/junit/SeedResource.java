@@ -4,6 +4,10 @@
  */
 package dev.nightjar.junit;
 
+import com.google.protobuf.ByteString;
+import dev.nightjar.clientcore.export.ExportFormatException;
+import dev.nightjar.clientcore.export.ExportReader;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.StringReader;
@@ -34,13 +38,13 @@ import org.snakeyaml.engine.v2.schema.FailsafeSchema;
  */
 final class SeedResource {
     private final String name;
-    private final Map<String, String> entries = new HashMap<>();
+    private final Map<ByteString, ByteString> entries = new HashMap<>();
 
     private SeedResource(String name) {
         this.name = name;
     }
 
-    static Map<String, String> read(String name, ClassLoader loader) {
+    static Map<ByteString, ByteString> read(String name, ClassLoader loader) {
         SeedResource resource = new SeedResource(name);
         try (InputStream in = loader.getResourceAsStream(name.replaceFirst("^/", ""))) {
             if (in == null) {
@@ -48,12 +52,12 @@ final class SeedResource {
             }
             switch (name.substring(Math.max(0, name.lastIndexOf('.'))).toLowerCase(Locale.ROOT)) {
                 case ".properties" -> resource.readProperties(in);
-                case ".yaml", ".yml" -> resource.readYaml(in);
+                case ".yaml", ".yml" -> resource.readYaml(in.readAllBytes());
                 default -> throw resource.invalid("must end in .properties, .yaml or .yml");
             }
         } catch (IOException e) {
             throw new UncheckedIOException("cannot read the seed resource " + name, e);
-        } catch (YamlEngineException e) {
+        } catch (YamlEngineException | ExportFormatException e) {
             throw new IllegalArgumentException("the seed resource " + name + " is malformed: " + e.getMessage(), e);
         }
         return resource.entries;
@@ -67,10 +71,31 @@ final class SeedResource {
         } catch (CharacterCodingException e) {
             throw invalid("is not in UTF-8");
         }
-        properties.stringPropertyNames().forEach(key -> entries.put(key, properties.getProperty(key, "")));
+        properties.stringPropertyNames().forEach(key -> put(key, properties.getProperty(key, "")));
     }
 
-    private void readYaml(InputStream in) {
+    private void readYaml(byte[] content) throws IOException {
+        InputStream in = new ByteArrayInputStream(content);
+        if (ExportReader.hasHeader(new String(content, StandardCharsets.UTF_8))) {
+            readExport(in);
+        } else {
+            readNestedMaps(in);
+        }
+    }
+
+    private void readExport(InputStream in) throws IOException {
+        ExportReader reader = new ExportReader(in, Integer.MAX_VALUE);
+        Map<ByteString, Long> lines = new HashMap<>();
+        for (ExportReader.Entry entry = reader.next(); entry != null; entry = reader.next()) {
+            Long earlierLine = lines.put(entry.key(), entry.line());
+            if (earlierLine != null) {
+                throw ExportFormatException.duplicateKey(entry.line(), earlierLine);
+            }
+            entries.put(entry.key(), entry.value());
+        }
+    }
+
+    private void readNestedMaps(InputStream in) {
         LoadSettings settings = LoadSettings.builder()
                 .setLabel(name)
                 .setSchema(new FailsafeSchema())
@@ -104,11 +129,16 @@ final class SeedResource {
                 addAll(key, nested, enclosing);
             } else if (!(entry.getValueNode() instanceof ScalarNode value)) {
                 throw invalid("is malformed: " + key + " is a list; write its value as text");
-            } else if (entries.put(key, value.getValue()) != null) {
+            } else if (!put(key, value.getValue())) {
                 throw invalid("is malformed: " + key + " is set twice");
             }
         }
         enclosing.remove(map);
+    }
+
+    /** Returns whether the key is new. */
+    private boolean put(String key, String value) {
+        return entries.put(ByteString.copyFromUtf8(key), ByteString.copyFromUtf8(value)) == null;
     }
 
     private static String join(String parent, String part) {

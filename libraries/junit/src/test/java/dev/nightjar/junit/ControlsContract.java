@@ -11,6 +11,7 @@ import static org.awaitility.Awaitility.await;
 import dev.nightjar.LeaseNotFoundException;
 import dev.nightjar.StartException;
 import dev.nightjar.UnavailableException;
+import io.etcd.jetcd.ByteSequence;
 import io.etcd.jetcd.Client;
 import io.etcd.jetcd.ClientBuilder;
 import io.etcd.jetcd.common.exception.CompactedException;
@@ -609,6 +610,22 @@ abstract class ControlsContract {
         IntStream.range(0, 300).forEach(i -> seed.put("key" + i, "y".repeat(i < 20 ? 200_000 : 1)));
         try (NightjarCluster seeded = builder().seed(seed).start()) {
             assertThat(seeded.getPrefix("").equals(seed)).isTrue();
+        }
+    }
+
+    @Test
+    void export_file_seeds_binary_keys_and_values_also_after_a_reset() {
+        ByteSequence key = Jetcd.bytes("app/").concat(ByteSequence.from(new byte[] {-1}));
+        try (NightjarCluster seeded = builder().seedResource("export.yaml").start();
+                Jetcd client = Jetcd.of(seeded)) {
+            for (int round = 0; round < 2; round++) {
+                assertThat(seeded.getPrefix("")).hasSize(2).containsEntry("app/color", "gr\u00fcn");
+                assertThat(Jetcd.await(client.client().getKVClient().get(key)).getKvs())
+                        .extracting(found -> found.getValue().getBytes())
+                        .containsExactly(new byte[] {-1, 0, -128});
+                Jetcd.await(client.client().getKVClient().put(key, Jetcd.bytes("changed")));
+                seeded.reset();
+            }
         }
     }
 

@@ -10,9 +10,11 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import java.io.IOException;
 import java.net.URL;
 import java.net.URLClassLoader;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -28,10 +30,15 @@ class SeedResourceTest {
         ClassLoader original = thread.getContextClassLoader();
         try (var loader = new URLClassLoader(new URL[] {directory.toUri().toURL()}, null)) {
             thread.setContextClassLoader(loader);
-            return NightjarCluster.builder().seedResource(name).spec().seed();
+            return NightjarCluster.builder().seedResource(name).spec().seed().entrySet().stream()
+                    .collect(Collectors.toMap(entry -> text(entry.getKey()), entry -> text(entry.getValue())));
         } finally {
             thread.setContextClassLoader(original);
         }
+    }
+
+    private static String text(String encoded) {
+        return new String(encoded.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
     }
 
     @ParameterizedTest
@@ -76,6 +83,8 @@ class SeedResourceTest {
             seed.yaml | a: {<<: {b: c}}     | merge key
             seed.yaml | {[a]: b}            | is malformed
             seed.yaml | a: b;---;c: d       | more than one document
+            seed.yaml | nightjar-export: 1;prefix: a;keys:; a: b       | line 4: the file ends without
+            seed.yaml | nightjar-export: 1;prefix: a;keys:; a: b; a: c | line 5: the key is already set in line 4
             """)
     void what_cannot_become_keys_is_rejected(String name, String content, String reason, @TempDir Path directory) {
         assertThatIllegalArgumentException()

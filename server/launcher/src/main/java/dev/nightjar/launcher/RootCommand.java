@@ -59,6 +59,8 @@ final class RootCommand extends Subcommand {
             "subscribe",
             "diff",
             "revert",
+            "export",
+            "import",
             "lease",
             "lock",
             "elect",

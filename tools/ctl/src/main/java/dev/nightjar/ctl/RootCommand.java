@@ -25,6 +25,8 @@ import dev.nightjar.ctl.command.cluster.StandbyCommand;
 import dev.nightjar.ctl.command.cluster.StatusCommand;
 import dev.nightjar.ctl.command.cluster.UsageCommand;
 import dev.nightjar.ctl.command.history.DiffCommand;
+import dev.nightjar.ctl.command.history.ExportCommand;
+import dev.nightjar.ctl.command.history.ImportCommand;
 import dev.nightjar.ctl.command.history.LogCommand;
 import dev.nightjar.ctl.command.history.RevertCommand;
 import dev.nightjar.ctl.command.kv.CompactionCommand;
@@ -70,6 +72,8 @@ final class RootCommand extends CommandGroup {
             Map.entry("log", LogCommand.class),
             Map.entry("diff", DiffCommand.class),
             Map.entry("revert", RevertCommand.class),
+            Map.entry("export", ExportCommand.class),
+            Map.entry("import", ImportCommand.class),
             Map.entry("lease", LeaseCommands.class),
             Map.entry("lock", LockCommand.class),
             Map.entry("elect", ElectCommand.class),

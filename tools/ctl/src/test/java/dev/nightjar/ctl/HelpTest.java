@@ -21,6 +21,8 @@ class HelpTest {
         --hex help lease grant   | Usage: nightjar ctl lease grant          | global options
         lease                    | Usage: nightjar ctl lease                | timetolive
         help snapshot            | Usage: nightjar ctl snapshot             | nightjar snapshot restore
+        help export              | Usage: nightjar ctl export               | lease
+        import --help            | Usage: nightjar ctl import               | lease
         completion --help        | Usage: nightjar ctl completion           | .bashrc
         --version                | nightjar ctl version:                    | API version: 3.7
         """)

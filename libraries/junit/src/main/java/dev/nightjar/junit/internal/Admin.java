@@ -158,22 +158,23 @@ final class Admin {
     }
 
     long put(String key, String value) {
-        return call(KVGrpc.getPutMethod(), putRequest(key, value)).getHeader().getRevision();
+        PutRequest put = putRequest(ByteString.copyFromUtf8(key), ByteString.copyFromUtf8(value));
+        return call(KVGrpc.getPutMethod(), put).getHeader().getRevision();
     }
 
-    private static PutRequest putRequest(String key, String value) {
-        return PutRequest.newBuilder()
-                .setKey(ByteString.copyFromUtf8(key))
-                .setValue(ByteString.copyFromUtf8(value))
-                .build();
+    private static PutRequest putRequest(ByteString key, ByteString value) {
+        return PutRequest.newBuilder().setKey(key).setValue(value).build();
     }
 
-    /** @param batched whether the server's limits allow transactions of the usual size */
+    /**
+     * @param entries encoded like {@link ClusterSpec#seed}
+     * @param batched whether the server's limits allow transactions of the usual size
+     */
     void putAll(Map<String, String> entries, boolean batched) {
         TxnRequest.Builder batch = TxnRequest.newBuilder();
         int bytes = 0;
         for (Map.Entry<String, String> entry : new TreeMap<>(entries).entrySet()) {
-            PutRequest put = putRequest(entry.getKey(), entry.getValue());
+            PutRequest put = putRequest(ClusterSpec.decode(entry.getKey()), ClusterSpec.decode(entry.getValue()));
             if (!batched || put.getSerializedSize() > MAX_BATCH_BYTES) {
                 call(KVGrpc.getPutMethod(), put);
                 continue;

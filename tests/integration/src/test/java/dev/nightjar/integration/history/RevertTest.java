@@ -24,6 +24,7 @@ import dev.nightjar.proto.mvccpb.KeyValue;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -368,6 +369,11 @@ class RevertTest {
     static Run ctl(ServerUnderTest target, InputStream in, String command) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();
+        int code = ctl(target, in, out, err, command);
+        return new Run(code, out.toString(UTF_8), err.toString(UTF_8));
+    }
+
+    static int ctl(ServerUnderTest target, InputStream in, OutputStream out, OutputStream err, String command) {
         Console console = new Console(
                 Map.of(),
                 in,
@@ -379,7 +385,6 @@ class RevertTest {
                 _ -> {});
         String options = (command.contains("--command-timeout") ? "" : " --command-timeout=60s")
                 + " --dial-timeout=60s --endpoints=" + target.endpoint();
-        int code = Ctl.run((command + options).split(" "), console);
-        return new Run(code, out.toString(UTF_8), err.toString(UTF_8));
+        return Ctl.run((command + options).split(" "), console);
     }
 }

@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** {@code ctl diff}, {@code ctl revert} and {@code ctl usage}, against etcd and Nightjar. */
+/** {@code ctl diff}, {@code revert}, {@code export}, {@code import} and {@code usage}, against etcd and Nightjar. */
 @NullMarked
 package dev.nightjar.integration.history;
 

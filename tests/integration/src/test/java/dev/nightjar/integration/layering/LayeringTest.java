@@ -236,6 +236,7 @@ class LayeringTest {
         "member, member.tls, member.dns",
         "member, member.bootstrap, member.dns member.http member.tls member.listener member.metrics",
         "member, member.trace, member.dns",
+        "clientcore, clientcore.export, ''",
         "clientcore, clientcore.remote, clientcore",
         "clientcore, clientcore.store, clientcore clientcore.cache",
         "ctl, ctl.connection, ''",

@@ -203,14 +203,21 @@ public final class CommandContext {
         return Connection.open(connectionOptions());
     }
 
+    /** Like {@link #connect}, for a command whose standard output is a file that a password prompt would damage. */
+    public Connection connectPromptingOnStandardError() {
+        return Connection.open(connectionOptions(new PasswordReader(console, console.err())));
+    }
+
     /** Returns the connection options, prompting for the password if {@code --user} has none. */
     public ConnectionOptions connectionOptions() {
+        return connectionOptions(new PasswordReader(console));
+    }
+
+    private ConnectionOptions connectionOptions(PasswordReader passwords) {
         return connectionOptions(
                 Endpoint.parseAll(endpoints),
                 new Tls(trustedCertificates, certificate, key, trustAll, !insecureTransport),
-                token.isEmpty()
-                        ? new PasswordReader(console).credentials(user, password, "Password: ")
-                        : new Token(token));
+                token.isEmpty() ? passwords.credentials(user, password, "Password: ") : new Token(token));
     }
 
     /** Returns options with the global timeouts, for a cluster other than that of {@code --endpoints}. */

@@ -34,4 +34,18 @@ public final class Confirmation {
             throw new CtlException(ExitCode.ERROR, "not confirmed; nothing was changed");
         }
     }
+
+    /**
+     * Like {@link #require}, for a command that cannot ask the question for the given reason.
+     *
+     * @throws CtlException if the plan cannot be printed, or {@code --yes} is not set
+     */
+    public void requireFlag(CommandContext context, String reason) {
+        context.output().flush();
+        if (!confirmed) {
+            throw new CtlException(
+                    ExitCode.ERROR,
+                    "cannot ask for confirmation, because " + reason + "; pass --yes. Nothing was changed.");
+        }
+    }
 }

@@ -9,6 +9,7 @@ import dev.nightjar.ctl.connection.CtlException;
 import dev.nightjar.ctl.connection.ExitCode;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
@@ -22,21 +23,28 @@ public final class PasswordReader {
     static final int MAX_PASSWORD_BYTES = 4096;
 
     private final Console console;
+    private final PrintStream prompts;
 
+    /** Creates a reader that prompts on standard output, as etcdctl does. */
     public PasswordReader(Console console) {
+        this(console, console.out());
+    }
+
+    PasswordReader(Console console, PrintStream prompts) {
         this.console = console;
+        this.prompts = prompts;
     }
 
     /** Prompts for a password, without echo if there is a terminal. */
     String prompt(String prompt) {
-        console.out().print(prompt);
-        console.out().flush();
+        prompts.print(prompt);
+        prompts.flush();
         String typed = console.hiddenLine().get();
         if (typed != null) {
             return typed;
         }
         String readLine = readLine();
-        console.out().print("\n");
+        prompts.print("\n");
         return readLine;
     }
 

@@ -10,9 +10,19 @@ import dev.nightjar.proto.mvccpb.KeyValue;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** A key whose value or lease differs between two revisions. A side is null if the key does not exist there. */
+/** A key whose value or lease differs between two states. A side is null if the key does not exist there. */
 record Difference(
         ByteString key, @Nullable KeyValue from, @Nullable KeyValue to) {
+
+    /** Returns the lease of the first side, or 0 if it has none. */
+    long fromLease() {
+        return from == null ? 0 : from.getLease();
+    }
+
+    /** Returns the lease of the second side, or 0 if it has none. */
+    long toLease() {
+        return to == null ? 0 : to.getLease();
+    }
 
     /** Returns a sign for created, deleted or modified, and the quoted key. */
     String summary() {

@@ -6,21 +6,24 @@ package dev.nightjar.ctl.command.history;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.cli.Moment;
+import dev.nightjar.cli.text.Quoted;
 import dev.nightjar.cli.text.RawText;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Confirmation;
-import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
 import dev.nightjar.ctl.connection.Connection;
 import dev.nightjar.ctl.connection.CtlException;
 import dev.nightjar.ctl.connection.ExitCode;
 import dev.nightjar.ctl.connection.KeyRange;
 import dev.nightjar.ctl.print.OutputFormat;
+import dev.nightjar.proto.etcdserverpb.LeaseTimeToLiveRequest;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -36,8 +39,9 @@ import picocli.CommandLine.Parameters;
         })
 public final class RevertCommand extends CtlCommand {
 
-    /** The default of the server. */
-    private static final int DEFAULT_MAX_REQUEST_BYTES = 1_572_864;
+    private static final int MAX_LISTED_KEYS = 20;
+
+    private final Map<Long, Boolean> leaseExists = new HashMap<>();
 
     @Parameters(paramLabel = "PREFIX", arity = "0..*")
     private List<String> arguments = List.of();
@@ -68,12 +72,8 @@ public final class RevertCommand extends CtlCommand {
                     + " values too large for a conditional write.")
     private boolean overwrite;
 
-    @Option(
-            names = "--max-txn-ops",
-            paramLabel = "N",
-            defaultValue = "128",
-            description = "The server's limit on operations in a transaction. Default: ${DEFAULT-VALUE}.")
-    private int maxTxnOps;
+    @Mixin
+    private final WriteLimits.Flags limitFlags = new WriteLimits.Flags();
 
     @Mixin
     private final CopyOptions copy = new CopyOptions();
@@ -83,10 +83,7 @@ public final class RevertCommand extends CtlCommand {
         String prefix = keys ? null : Arguments.single(arguments, "revert command needs one argument as prefix");
         List<KeyRange> ranges = prefix == null ? singleKeys() : List.of(KeyRange.prefix(prefix));
         copy.validate("--to", to);
-        int maxRequestBytes = context.maxRequestBytes() == 0 ? DEFAULT_MAX_REQUEST_BYTES : context.maxRequestBytes();
-        if (maxTxnOps < 1) {
-            throw CtlException.badArguments("--max-txn-ops must be positive");
-        }
+        WriteLimits limits = limitFlags.limits(context);
         for (String exclusion : excluded) {
             if (prefix == null) {
                 throw CtlException.badArguments("--exclude needs a prefix, and cannot be used with --keys");
@@ -98,22 +95,80 @@ public final class RevertCommand extends CtlCommand {
         if (context.format() != OutputFormat.SIMPLE) {
             throw new CtlException(ExitCode.UNSUPPORTED, "revert supports only the simple output format");
         }
-        var options = new Revert.Options(
-                maxTxnOps,
-                maxRequestBytes,
-                excluded.stream().map(RawText::bytes).toList(),
-                overwrite);
-        Console console = context.console();
+        // Single keys are all listed, because diff cannot show them.
+        var options = new WritePlan.Options(limits, keys ? Long.MAX_VALUE : MAX_LISTED_KEYS, overwrite);
         try (Connection connection = context.connect();
-                OldState old = copy.open(context, connection, ranges, to);
-                Revert revert = new Revert(connection, prefix, options, console.out())) {
-            if (revert.plan(new RangeHistory(connection, ranges), old)) {
-                confirmation.require(context, "Revert?");
-                revert.apply();
+                OldState old = copy.open(context, connection, ranges, to)) {
+            RangeHistory history = new RangeHistory(connection, ranges);
+            long base = history.currentRevision();
+            boolean fromCopy = old.copy() != null;
+            try (WritePlan plan = new WritePlan(
+                    connection,
+                    base,
+                    options,
+                    wording(base, fromCopy),
+                    context.console().out())) {
+                List<ByteString> exclusions =
+                        excluded.stream().map(RawText::bytes).toList();
+                RangeHistory.diff(history.keysAt(base), old.keys(), difference -> {
+                    if (exclusions.stream().noneMatch(difference.key()::startsWith)) {
+                        add(plan, difference, connection);
+                    }
+                });
+                if (prefix != null && plan.isAbridged()) {
+                    printDiffCommand(plan, prefix, base, old);
+                }
+                if (plan.skipped() > 0) {
+                    plan.print("Keys that are not reverted, because their lease has ended: %d.", plan.skipped());
+                }
+                String target =
+                        fromCopy ? "revision " + old.revision() + " of the copy" : Long.toString(old.revision());
+                plan.execute(
+                        "From revision " + base + " back to " + target, () -> confirmation.require(context, "Revert?"));
             }
         } catch (IOException | UncheckedIOException e) {
-            throw new CtlException(ExitCode.IO, "cannot keep the plan in a temporary file: " + e.getMessage(), e);
+            throw TemporaryFiles.failure(e);
         }
+    }
+
+    private void add(WritePlan plan, Difference difference, Connection connection) {
+        long lease = difference.toLease();
+        if (lease == 0 || leaseExists.computeIfAbsent(lease, id -> timeToLive(connection, id) >= 0)) {
+            plan.add(difference);
+        } else {
+            plan.skip(difference.key(), "its lease has ended");
+        }
+    }
+
+    private static long timeToLive(Connection connection, long lease) {
+        return connection
+                .leases()
+                .leaseTimeToLive(
+                        LeaseTimeToLiveRequest.newBuilder().setID(lease).build())
+                .getTTL();
+    }
+
+    private static void printDiffCommand(WritePlan plan, String prefix, long base, OldState old) {
+        String diff = "diff " + Quoted.of(RawText.bytes(prefix));
+        if (old.copy() != null) {
+            plan.print(
+                    "... to list all keys, run %s with the same --from-* flags and --from %d (it shows + and - swapped)",
+                    diff, old.revision());
+        } else {
+            plan.print("... to list all keys, run: %s --from %d --to %d", diff, base, old.revision());
+        }
+    }
+
+    private WritePlan.Wording wording(long base, boolean fromCopy) {
+        return new WritePlan.Wording(
+                "reverted",
+                "revision " + base + (fromCopy ? " without the --from-* flags" : ""),
+                overwrite
+                        ? "its value exceeds the server's request limit"
+                        : "its value is too large for a conditional write, and needs --overwrite",
+                "some keys were not reverted; see " + (keys ? "--overwrite" : "--overwrite and --exclude"),
+                "keys whose lease has ended cannot be reverted",
+                keys ? "without those keys" : "with --exclude for those keys");
     }
 
     private List<KeyRange> singleKeys() {

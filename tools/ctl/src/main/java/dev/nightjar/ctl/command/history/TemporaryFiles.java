@@ -1,0 +1,29 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+package dev.nightjar.ctl.command.history;
+
+import static java.nio.file.StandardOpenOption.DELETE_ON_CLOSE;
+import static java.nio.file.StandardOpenOption.READ;
+import static java.nio.file.StandardOpenOption.WRITE;
+
+import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.ExitCode;
+import java.io.IOException;
+import java.nio.channels.SeekableByteChannel;
+import java.nio.file.Files;
+
+/** Holds the keys of a plan, which can exceed the heap. */
+final class TemporaryFiles {
+    private TemporaryFiles() {}
+
+    /** Opens a new file that only its owner can read, and that is deleted when it is closed. */
+    static SeekableByteChannel open() throws IOException {
+        return Files.newByteChannel(Files.createTempFile("nightjar-plan", null), READ, WRITE, DELETE_ON_CLOSE);
+    }
+
+    static CtlException failure(Exception cause) {
+        return new CtlException(ExitCode.IO, "cannot keep the plan in a temporary file: " + cause.getMessage(), cause);
+    }
+}
