@@ -117,6 +117,11 @@ browserTest('a_user_without_the_root_role_sees_members_and_alarms_but_no_lag', a
   await call('/v3/auth/user/add', { name: 'plain', password: 'plain' }, root);
   const { header } = await call('/v3/maintenance/status', {}, root);
   await call('/v3/maintenance/alarm', { action: 'ACTIVATE', alarm: 'NOSPACE', memberID: header.member_id }, root);
+  // A real voter that is down would cost this cluster its quorum.
+  await page.route('**/v3/cluster/member/list', async (route) => {
+    const list = await (await route.fetch()).json();
+    await route.fulfill({ json: { ...list, members: [...list.members, { ID: '1', name: 'dead', clientURLs: [] }] } });
+  });
 
   await page.goto('#/cluster');
   await logIn(page, 'plain');
@@ -124,7 +129,7 @@ browserTest('a_user_without_the_root_role_sees_members_and_alarms_but_no_lag', a
   await page.getByRole('alert').filter({ hasText: 'NOSPACE alarm on' }).waitFor();
   await row(page, 'Leader', 'this member', VERSION).waitFor();
   assert.equal(await row(page, 'Non-voting').count(), 2);
-  assert.equal(await row(page, 'Voter').count(), 2);
+  await row(page, 'Voter', 'dead').waitFor();
   assert.equal(await page.getByText('--backup-url').count(), 0);
 });
 

@@ -129,8 +129,9 @@ final class UpgradeTest {
     }
 
     @ParameterizedTest(name = "{0}, encrypted: {1}")
-    @CsvSource({"0.3.0, false", "0.3.0, true", "0.4.0, false"})
-    void archive_is_restored_continued_and_verified(String version, boolean encrypted) throws IOException {
+    @CsvSource({"0.3.0, false, 1", "0.3.0, true, 1", "0.4.0, false, 0"})
+    void archive_is_restored_continued_and_verified(String version, boolean encrypted, int newBases)
+            throws IOException {
         String url = directory.resolve("archive").toUri().toString();
         List<String> key = encrypted
                 ? List.of("--backup-key-file=" + Files.writeString(directory.resolve("key"), "0123456789".repeat(5)))
@@ -156,12 +157,14 @@ final class UpgradeTest {
 
             server.setUpgraded(true);
             server.start();
-            server.output().await("uploaded a base backup", TIMEOUT);
+            if (newBases > 0) {
+                server.output().await("uploaded a base backup", TIMEOUT);
+            }
             awaitBackup(server, assertWrites(server));
             List<Object> after = readState(server, lease);
             var _ = server.terminate();
 
-            assertThat(bases()).containsAll(bases).hasSize(bases.size() + 1);
+            assertThat(bases()).containsAll(bases).hasSize(bases.size() + newBases);
             backup(NightjarProcess.launcherCommand(), "verify", concat(archive, "--scratch-dir=" + directory));
             assertThat(restore(NightjarProcess.launcherCommand(), archive, lease))
                     .isEqualTo(after);

@@ -43,9 +43,9 @@ public final class PasswordReader {
         if (typed != null) {
             return typed;
         }
-        String readLine = readLine();
+        String line = readLine();
         prompts.print("\n");
-        return readLine;
+        return line;
     }
 
     /**
@@ -92,21 +92,21 @@ public final class PasswordReader {
     }
 
     private String readLine() {
-        ByteArrayOutputStream readLine = new ByteArrayOutputStream();
+        ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         try {
             for (int b = console.in().read();
                     b >= 0 && b != '\n';
                     b = console.in().read()) {
-                if (readLine.size() == MAX_PASSWORD_BYTES) {
+                if (bytes.size() == MAX_PASSWORD_BYTES) {
                     throw new CtlException(
                             ExitCode.INVALID_INPUT, "a password is longer than " + MAX_PASSWORD_BYTES + " bytes");
                 }
-                readLine.write(b);
+                bytes.write(b);
             }
         } catch (IOException e) {
             throw new CtlException(ExitCode.IO, "cannot read the password: " + e.getMessage(), e);
         }
-        String line = readLine.toString(StandardCharsets.UTF_8);
+        String line = bytes.toString(StandardCharsets.UTF_8);
         return line.endsWith("\r") ? line.substring(0, line.length() - 1) : line;
     }
 }
