@@ -39,10 +39,10 @@ tests:
         exp_alerts:
           - exp_labels: { job: nightjar, severity: critical }
             exp_annotations:
-              summary: At least half of the members of nightjar are down.
+              summary: At least half of the voting members of nightjar are down, so the cluster has no quorum.
               runbook: docs/operating/runbook.md#recover-from-a-lost-quorum
 
-  - name: read replicas neither cause nor hide a lost quorum
+  - name: learners and read replicas neither cause nor hide a lost quorum
     interval: 1m
     input_series:
       - series: up{job="nightjar", instance="m1"}
@@ -51,9 +51,9 @@ tests:
         values: 1 0x18 1x10
       - series: up{job="nightjar", instance="r2"}
         values: 1 0x18 1x10
-      - series: nightjar_server_is_read_replica{job="nightjar", instance="r1"}
+      - series: etcd_server_is_learner{job="nightjar", instance="r1"}
         values: 1 stale _x18 1x10
-      - series: nightjar_server_is_read_replica{job="nightjar", instance="r2"}
+      - series: etcd_server_is_learner{job="nightjar", instance="r2"}
         values: 1 stale _x18 1x10
     alert_rule_test:
       - { alertname: NightjarQuorumLost, eval_time: 15m, exp_alerts: [] }
@@ -62,7 +62,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: nightjar, severity: critical }
             exp_annotations:
-              summary: At least half of the members of nightjar are down.
+              summary: At least half of the voting members of nightjar are down, so the cluster has no quorum.
               runbook: docs/operating/runbook.md#recover-from-a-lost-quorum
 
   - name: a lasting loss of the leader alerts, on a read replica only as a warning, but an election does not
@@ -129,7 +129,7 @@ tests:
               summary: m1 has seen four or more leader changes in 15 minutes.
               runbook: docs/operating/runbook.md#writes-are-slow-or-elections-are-frequent
 
-  - name: a slow network alerts
+  - name: a slow network alerts, but a few slow pings do not
     interval: 1m
     input_series:
       - series: etcd_network_peer_round_trip_time_seconds_bucket{job="nightjar", instance="m1", To="c3", le="0.1024"}
@@ -139,7 +139,7 @@ tests:
       - series: etcd_network_peer_round_trip_time_seconds_bucket{job="nightjar", instance="m1", To="c3", le="+Inf"}
         values: 0+60x30
       - series: etcd_network_peer_round_trip_time_seconds_bucket{job="nightjar", instance="m2", To="c3", le="0.1024"}
-        values: 0+60x30
+        values: 0+57x30
       - series: etcd_network_peer_round_trip_time_seconds_bucket{job="nightjar", instance="m2", To="c3", le="0.4096"}
         values: 0+60x30
       - series: etcd_network_peer_round_trip_time_seconds_bucket{job="nightjar", instance="m2", To="c3", le="+Inf"}
@@ -151,7 +151,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: nightjar, instance: m1, To: c3, severity: warning }
             exp_annotations:
-              summary: The p99 round-trip time from m1 to member c3 exceeds 150 ms.
+              summary: The median round-trip time from m1 to member c3 exceeds 150 ms.
               runbook: docs/operating/runbook.md#writes-are-slow-or-elections-are-frequent
 
   - name: a slow disk alerts
@@ -193,7 +193,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: nightjar, instance: m1, severity: warning }
             exp_annotations:
-              summary: Writes through m1 keep failing or timing out.
+              summary: Writes that clients send to m1 keep failing or timing out.
               runbook: docs/operating/runbook.md#writes-are-slow-or-elections-are-frequent
 
   - name: a stalled disk alerts, but a short stall does not
@@ -244,7 +244,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: nightjar, instance: m1, severity: warning }
             exp_annotations:
-              summary: m1 fails to save Raft snapshots, so its log grows.
+              summary: m1 has failed to save a Raft snapshot. Its Raft log grows until a snapshot succeeds.
               runbook: docs/operating/runbook.md#raft-snapshots-fail
 
   - name: an alarm alerts once for the cluster
@@ -303,7 +303,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: nightjar, instance: m1, severity: critical }
             exp_annotations:
-              summary: m1 found a corrupt or unreadable file.
+              summary: m1 could not verify the checksums of a file in its store.
               runbook: docs/operating/runbook.md#scrubbing-fails-or-is-overdue
 
   - name: a day without a scrub pass alerts, but a member before its first pass does not
@@ -322,7 +322,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: nightjar, instance: m1, severity: warning }
             exp_annotations:
-              summary: m1 has not completed a scrub pass for a day.
+              summary: m1 has not finished verifying the checksums of its files (scrubbing) for a day.
               runbook: docs/operating/runbook.md#scrubbing-fails-or-is-overdue
 
   - name: a watcher that stays behind alerts, but one that catches up does not
@@ -400,11 +400,11 @@ tests:
         exp_alerts:
           - exp_labels: { job: nightjar, severity: warning }
             exp_annotations:
-              summary: The backup of nightjar keeps falling more than a minute behind.
+              summary: The backup of nightjar is more than a minute behind the cluster.
               runbook: docs/operating/runbook.md#the-backup-is-behind
           - exp_labels: { job: nightjar-restarting, severity: warning }
             exp_annotations:
-              summary: The backup of nightjar-restarting keeps falling more than a minute behind.
+              summary: The backup of nightjar-restarting is more than a minute behind the cluster.
               runbook: docs/operating/runbook.md#the-backup-is-behind
 
   - name: a fork alerts even if the server that has reported it is gone
@@ -418,7 +418,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: nightjar, severity: critical }
             exp_annotations:
-              summary: The backup archive of nightjar holds changes from another server.
+              summary: Another server has written to the backup archive of nightjar.
               runbook: docs/operating/runbook.md#the-backup-has-forked
 
   - name: a standby that has lost its source alerts, and then only because it has halted
@@ -447,7 +447,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: nightjar, severity: critical }
             exp_annotations:
-              summary: The standby nightjar has stopped following its source for good.
+              summary: The standby nightjar has stopped following its source and will not resume.
               runbook: docs/operating/runbook.md#a-standby-has-halted
       - { alertname: NightjarStandbySourceDown, eval_time: 21m, exp_alerts: [] }
 
@@ -467,7 +467,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: nightjar, severity: warning }
             exp_annotations:
-              summary: The standby nightjar has had no data for 30 minutes.
+              summary: The standby nightjar has not loaded the first snapshot of its source after 30 minutes.
               runbook: docs/operating/runbook.md#a-standby-is-behind
 
   - name: the lag of a standby's leader alerts while the source is up
@@ -536,7 +536,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: nightjar, severity: critical }
             exp_annotations:
-              summary: The promotion of nightjar does not end, so neither cluster may accept writes.
+              summary: The promotion of the standby nightjar is stuck. Both it and its source may be rejecting writes.
               runbook: docs/operating/runbook.md#a-promotion-is-not-finished
       - { alertname: NightjarStandbyLeasesHeld, eval_time: 39m, exp_alerts: [] }
       - alertname: NightjarStandbyLeasesHeld
@@ -544,7 +544,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: nightjar, severity: warning }
             exp_annotations:
-              summary: Leases of nightjar do not expire, because its former source is not known to be stopped.
+              summary: The leases that nightjar copied from its former source do not expire, because that source may still be running.
               runbook: docs/operating/runbook.md#a-promotion-is-not-finished
 
   - name: a write at the former source alerts at once
@@ -559,7 +559,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: nightjar, severity: critical }
             exp_annotations:
-              summary: The former source of nightjar has accepted writes that were not copied.
+              summary: The former source of nightjar has accepted writes that the promoted cluster does not have.
               runbook: docs/operating/runbook.md#the-former-source-has-accepted-writes
 
   - name: a new rejection alerts, but old ones do not
@@ -593,7 +593,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: nightjar, instance: m1, resource: heap, severity: warning }
             exp_annotations:
-              summary: Clients and data take more than 80% of the heap that m1 has for them.
+              summary: Connections, streams and data on m1 use more than 80% of their heap memory limit.
               runbook: docs/operating/runbook.md#requests-fail-or-are-rejected
 
   - name: state above 80% of its memory limit alerts at once
@@ -609,7 +609,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: nightjar, instance: m1, resource: off_heap, severity: warning }
             exp_annotations:
-              summary: The data of m1 is above 80% of its off_heap limit. Delete, compact or add memory.
+              summary: Leases and keys on m1 use more than 80% of their off_heap memory limit.
               runbook: docs/operating/runbook.md#the-data-is-near-its-memory-limit
 
   - name: using more than 60% of the file descriptors alerts
@@ -630,5 +630,5 @@ tests:
         exp_alerts:
           - exp_labels: { job: nightjar, instance: m1, severity: warning }
             exp_annotations:
-              summary: m1 is short of file descriptors.
+              summary: m1 uses more than 60% of its file descriptors.
               runbook: docs/operating/runbook.md#requests-fail-or-are-rejected

@@ -12,16 +12,16 @@ groups:
           summary: "{{ $labels.instance }} does not respond to scrapes."
           runbook: docs/operating/runbook.md#a-member-is-down-or-unreachable
 
-      # Read replicas do not count. One that is down is recognized by its last scrape.
+      # Learners and read replicas do not vote. The role of a member that is down is taken from its last scrape.
       - alert: NightjarQuorumLost
         expr: |-
           avg by (job) (up{job=~".*nightjar.*"} unless on (job, instance)
-            last_over_time(nightjar_server_is_read_replica{job=~".*nightjar.*"}[7d]) == 1) <= 0.5
+            last_over_time(etcd_server_is_learner{job=~".*nightjar.*"}[7d]) == 1) <= 0.5
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: At least half of the members of {{ $labels.job }} are down.
+          summary: At least half of the voting members of {{ $labels.job }} are down, so the cluster has no quorum.
           runbook: docs/operating/runbook.md#recover-from-a-lost-quorum
 
       - alert: NightjarNoLeader
@@ -46,8 +46,9 @@ groups:
           summary: The read replica {{ $labels.instance }} has no leader, so its data is stale.
           runbook: docs/operating/runbook.md#a-member-is-down-or-unreachable
 
+      # irate compares the last two scrapes, so the alert ends as soon as a peer has started.
       - alert: NightjarPeerUnreachable
-        expr: rate(etcd_network_peer_sent_failures_total{job=~".*nightjar.*"}[2m]) > 0.01
+        expr: irate(etcd_network_peer_sent_failures_total{job=~".*nightjar.*"}[5m]) > 0
         for: 10m
         labels:
           severity: warning
@@ -64,14 +65,15 @@ groups:
           summary: "{{ $labels.instance }} has seen four or more leader changes in 15 minutes."
           runbook: docs/operating/runbook.md#writes-are-slow-or-elections-are-frequent
 
+      # A member pings about once a second, so a high percentile would report a single slow ping, as during a startup.
       - alert: NightjarSlowPeerNetwork
         expr: |-
-          histogram_quantile(0.99, rate(etcd_network_peer_round_trip_time_seconds_bucket{job=~".*nightjar.*"}[5m])) > 0.15
+          histogram_quantile(0.5, rate(etcd_network_peer_round_trip_time_seconds_bucket{job=~".*nightjar.*"}[5m])) > 0.15
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: The p99 round-trip time from {{ $labels.instance }} to member {{ $labels.To }} exceeds 150 ms.
+          summary: The median round-trip time from {{ $labels.instance }} to member {{ $labels.To }} exceeds 150 ms.
           runbook: docs/operating/runbook.md#writes-are-slow-or-elections-are-frequent
 
       - alert: NightjarSlowFsync
@@ -90,7 +92,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Writes through {{ $labels.instance }} keep failing or timing out.
+          summary: Writes that clients send to {{ $labels.instance }} keep failing or timing out.
           runbook: docs/operating/runbook.md#writes-are-slow-or-elections-are-frequent
 
       - alert: NightjarDiskStalled
@@ -116,7 +118,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} fails to save Raft snapshots, so its log grows."
+          summary: "{{ $labels.instance }} has failed to save a Raft snapshot. Its Raft log grows until a snapshot succeeds."
           runbook: docs/operating/runbook.md#raft-snapshots-fail
 
       - alert: NightjarAlarmActive
@@ -139,12 +141,13 @@ groups:
           summary: The store of {{ $labels.instance }} uses more than 80% of its quota.
           runbook: docs/operating/runbook.md#the-store-is-near-its-quota
 
+      # A checksum mismatch stops the member, usually before the next scrape, so NightjarMemberDown reports that case.
       - alert: NightjarScrubFailed
         expr: increase(nightjar_store_scrub_failures_total{job=~".*nightjar.*"}[2h]) > 0
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} found a corrupt or unreadable file."
+          summary: "{{ $labels.instance }} could not verify the checksums of a file in its store."
           runbook: docs/operating/runbook.md#scrubbing-fails-or-is-overdue
 
       - alert: NightjarScrubOverdue
@@ -153,27 +156,27 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} has not completed a scrub pass for a day."
+          summary: "{{ $labels.instance }} has not finished verifying the checksums of its files (scrubbing) for a day."
           runbook: docs/operating/runbook.md#scrubbing-fails-or-is-overdue
 
-      # The range bridges restarts, which interrupt the series and can reset the lag. A first base of up to 15 minutes
-      # does not alert. The threshold must exceed --backup-interval.
+      # The range keeps the alert active during restarts, which interrupt the series and can reset the lag. A first full
+      # backup may take up to 15 minutes without firing the alert. The threshold must exceed --backup-interval.
       - alert: NightjarBackupBehind
         expr: max by (job) (max_over_time(nightjar_backup_lag_seconds{job=~".*nightjar.*"}[5m])) > 60
         for: 20m
         labels:
           severity: warning
         annotations:
-          summary: The backup of {{ $labels.job }} keeps falling more than a minute behind.
+          summary: The backup of {{ $labels.job }} is more than a minute behind the cluster.
           runbook: docs/operating/runbook.md#the-backup-is-behind
 
-      # The server that reports a fork may be about to be replaced, so one sample counts.
+      # A single sample fires the alert, because the server that reports the fork may be replaced soon afterwards.
       - alert: NightjarBackupForked
         expr: max by (job) (max_over_time(nightjar_backup_forked{job=~".*nightjar.*"}[15m])) > 0
         labels:
           severity: critical
         annotations:
-          summary: The backup archive of {{ $labels.job }} holds changes from another server.
+          summary: Another server has written to the backup archive of {{ $labels.job }}.
           runbook: docs/operating/runbook.md#the-backup-has-forked
 
       - alert: NightjarStandbyHalted
@@ -181,7 +184,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: The standby {{ $labels.job }} has stopped following its source for good.
+          summary: The standby {{ $labels.job }} has stopped following its source and will not resume.
           runbook: docs/operating/runbook.md#a-standby-has-halted
 
       - alert: NightjarStandbyBootstrapping
@@ -190,7 +193,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The standby {{ $labels.job }} has had no data for 30 minutes.
+          summary: The standby {{ $labels.job }} has not loaded the first snapshot of its source after 30 minutes.
           runbook: docs/operating/runbook.md#a-standby-is-behind
 
       - alert: NightjarStandbySourceDown
@@ -216,7 +219,7 @@ groups:
           summary: The standby {{ $labels.job }} is more than ten seconds behind its source.
           runbook: docs/operating/runbook.md#a-standby-is-behind
 
-      # The interval is 300 times the duration of a hash, which makes hours for a large store.
+      # A standby waits 300 times as long as its last comparison took, which can be hours for a large store.
       - alert: NightjarStandbyUnverified
         expr: |-
           time() - max by (job) (nightjar_standby_verified_timestamp_seconds{job=~".*nightjar.*"} > 0) > 6 * 3600
@@ -234,7 +237,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: The promotion of {{ $labels.job }} does not end, so neither cluster may accept writes.
+          summary: The promotion of the standby {{ $labels.job }} is stuck. Both it and its source may be rejecting writes.
           runbook: docs/operating/runbook.md#a-promotion-is-not-finished
 
       - alert: NightjarStandbyLeasesHeld
@@ -245,7 +248,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Leases of {{ $labels.job }} do not expire, because its former source is not known to be stopped.
+          summary: The leases that {{ $labels.job }} copied from its former source do not expire, because that source may still be running.
           runbook: docs/operating/runbook.md#a-promotion-is-not-finished
 
       - alert: NightjarStandbyConflict
@@ -253,7 +256,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: The former source of {{ $labels.job }} has accepted writes that were not copied.
+          summary: The former source of {{ $labels.job }} has accepted writes that the promoted cluster does not have.
           runbook: docs/operating/runbook.md#the-former-source-has-accepted-writes
 
       - alert: NightjarWatcherLagging
@@ -297,22 +300,23 @@ groups:
       - alert: NightjarMemoryLow
         expr: |
           sum without (use) (nightjar_resource_used{job=~".*nightjar.*", resource!="descriptors", use=~"connections|streams|state"})
-          / nightjar_resource_long_lived_limit > 0.8
+          / nightjar_resource_long_lived_limit{job=~".*nightjar.*"} > 0.8
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: Clients and data take more than 80% of the {{ $labels.resource }} that {{ $labels.instance }} has for them.
+          summary: Connections, streams and data on {{ $labels.instance }} use more than 80% of their {{ $labels.resource }} memory limit.
           runbook: docs/operating/runbook.md#requests-fail-or-are-rejected
 
-      # Fires at once, because writes are rejected from 94%. The range bridges periodic compactions.
+      # Fires at once, because writes are rejected from 94%. The range keeps the alert active across periodic compactions.
       - alert: NightjarStateNearMemoryLimit
         expr: |-
-          max_over_time(nightjar_state_memory_bytes{job=~".*nightjar.*"}[10m]) / nightjar_state_memory_limit_bytes > 0.8
+          max_over_time(nightjar_state_memory_bytes{job=~".*nightjar.*"}[10m])
+          / nightjar_state_memory_limit_bytes{job=~".*nightjar.*"} > 0.8
         labels:
           severity: warning
         annotations:
-          summary: The data of {{ $labels.instance }} is above 80% of its {{ $labels.resource }} limit. Delete, compact or add memory.
+          summary: Leases and keys on {{ $labels.instance }} use more than 80% of their {{ $labels.resource }} memory limit.
           runbook: docs/operating/runbook.md#the-data-is-near-its-memory-limit
 
       - alert: NightjarFileDescriptorsLow
@@ -321,5 +325,5 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} is short of file descriptors."
+          summary: "{{ $labels.instance }} uses more than 60% of its file descriptors."
           runbook: docs/operating/runbook.md#requests-fail-or-are-rejected

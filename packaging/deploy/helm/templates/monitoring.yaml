@@ -1,6 +1,6 @@
 {{- $name := include "nightjar.fullname" . }}
 {{- $metrics := .Values.metrics }}
-{{- /* The alerts and the dashboard take each job for one cluster. */}}
+{{- /* The alerts and the dashboard assume that each job is one cluster. */}}
 {{- $job := printf "nightjar/%s/%s" .Release.Namespace $name }}
 {{- if $metrics.serviceMonitor.enabled }}
 ---
@@ -27,7 +27,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata: {{- include "nightjar.metadata" (list . $name $metrics.prometheusRule.additionalLabels) | nindent 2 }}
 spec: {{- .Files.Get "monitoring/alerts.yaml" | replace `job=~".*nightjar.*"` (printf "job=%q" $job) | fromYaml | toYaml | nindent 2 }}
-  # A pod without an address is no target, so the rules above do not see that it is down.
+  # Prometheus has no target for a pod without an address, so the rules above do not see that the pod is down.
   - name: nightjar-kubernetes
     rules:
       - alert: NightjarMemberMissing

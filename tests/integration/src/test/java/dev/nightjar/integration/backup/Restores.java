@@ -38,7 +38,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Runs the offline commands of {@code nightjar} in this JVM, on the members of a {@link LocalCluster}. Thread-safe. */
-final class Restores {
+public final class Restores {
     static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private Restores() {}
@@ -90,7 +90,7 @@ final class Restores {
     }
 
     /** Hides the cluster of an archive from a restore at start, as if its members could not be reached. */
-    static void deleteClusterRecords(Path archive) throws IOException {
+    public static void deleteClusterRecords(Path archive) throws IOException {
         try (Stream<Path> files = Files.walk(archive)) {
             for (Path file :
                     files.filter(path -> path.toString().endsWith(".cluster")).toList()) {

@@ -27,7 +27,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Checks the alert rules and the dashboard with promtool, and against the metrics of a running cluster. */
+/**
+ * Checks the alert rules and the dashboard with promtool, and against the metrics of a running cluster. {@link
+ * ClusterMonitoringTest} and {@link LagMonitoringTest} evaluate them in a Prometheus server.
+ */
 @Tag("operations")
 class MonitoringTest {
     @Test
@@ -70,15 +73,33 @@ class MonitoringTest {
                 .isSubsetOf(sections);
     }
 
+    /** A real member corrects these gauges within an election timeout, which is too short to observe reliably. */
     @Test
-    void dashboard_queries_are_valid(@TempDir Path directory) throws IOException {
-        List<Map<String, String>> rules = Query.ofDashboard().stream()
-                .map(query -> Map.of("alert", query.name() + ": " + query.template(), "expr", query.expression()))
-                .toList();
-        String json = new Gson().toJson(Map.of("groups", List.of(Map.of("name", "dashboard", "rules", rules))));
-        Path file = Files.writeString(directory.resolve("dashboard.yaml"), json);
+    void leader_tile_does_not_trust_a_leader_that_has_lost_its_followers(@TempDir Path directory) throws IOException {
+        Tile tile = Tile.all().stream()
+                .filter(candidate -> candidate.query().name().equals("Leader"))
+                .findFirst()
+                .orElseThrow();
+        Path file = Files.writeString(directory.resolve("test.yaml"), """
+            tests:
+              - interval: 1m
+                input_series:
+                  - {series: 'up{job="$job", instance="m1"}', values: 1 1}
+                  - {series: 'up{job="$job", instance="m2"}', values: 1 0}
+                  - {series: 'up{job="$job", instance="m3"}', values: 1 0}
+                  - {series: 'etcd_server_is_leader{job="$job", instance="m1"}', values: 1 1}
+                  - {series: 'etcd_server_has_leader{job="$job", instance="m1"}', values: 1 1}
+                  - {series: 'etcd_server_has_leader{job="$job", instance="m2"}', values: 0 stale}
+                  - {series: 'etcd_server_has_leader{job="$job", instance="m3"}', values: 0 stale}
+                promql_expr_test:
+                  - {expr: %1$s, eval_time: 0m, exp_samples: [{labels: '{}', value: 2}]}
+                  - {expr: %1$s, eval_time: 1m, exp_samples: [{labels: '{}', value: 3}]}
+            """.formatted(
+                        new Gson().toJson(tile.query().expression())));
 
-        assertThat(promtool("check", "rules", file.toString())).contains("SUCCESS: " + rules.size() + " rules found");
+        assertThat(promtool("test", "rules", file.toString())).contains("SUCCESS");
+        assertThat(tile.display(new Prometheus.Sample(Map.of(), 2))).isEqualTo("red: No leader");
+        assertThat(tile.display(new Prometheus.Sample(Map.of(), 3))).isEqualTo("red: No quorum");
     }
 
     @Test
@@ -111,6 +132,7 @@ class MonitoringTest {
             // Some series appear only during an alarm, or after the first request or ping to a peer has been recorded.
             post(member, "/v3/kv/put", "{\"key\":\"a2V5\"}");
             post(member, "/v3/maintenance/alarm", "{\"action\":\"ACTIVATE\",\"memberID\":1,\"alarm\":\"NOSPACE\"}");
+            post(member, "/v3/maintenance/alarm", "{\"action\":\"ACTIVATE\",\"memberID\":1,\"alarm\":\"CORRUPT\"}");
 
             assertThatCode(() -> Await.until(
                             "all series are exported",

@@ -31,6 +31,7 @@ record Query(String name, String expression, String template) {
     private static final Pattern SELECTOR = Pattern.compile("(\\w+)\\{([^}]*)}");
     private static final Pattern LABEL = Pattern.compile("(\\w+)(=~|=)\"([^\"]*)\"");
     private static final Pattern GROUPING = Pattern.compile("by \\(([^)]*)\\)");
+    private static final Pattern CREATED_LABEL = Pattern.compile("count_values\\(\"(\\w+)\"");
     private static final Pattern TEMPLATE_LABEL = Pattern.compile("(\\w+) ?}}");
 
     /** A series selector or an exported series. */
@@ -65,22 +66,26 @@ record Query(String name, String expression, String template) {
                 .toList();
     }
 
-    /** Returns the queries of all panels, with Grafana's interval variable replaced. */
+    /** Returns the panels of the dashboard, without the headings of its rows. */
+    static List<JsonObject> panels() {
+        String dashboard = DeployFiles.text("packaging/deploy/helm/monitoring/dashboard.json");
+        return objects(JsonParser.parseString(dashboard), "panels").stream()
+                .filter(panel -> !string(panel, "type").equals("row"))
+                .toList();
+    }
+
     static List<Query> ofDashboard() {
-        List<Query> queries = new ArrayList<>();
-        for (JsonObject panel : objects(
-                JsonParser.parseString(DeployFiles.text("packaging/deploy/helm/monitoring/dashboard.json")),
-                "panels")) {
-            if (!string(panel, "type").equals("row")) {
-                for (JsonObject target : objects(panel, "targets")) {
-                    queries.add(new Query(
-                            string(panel, "title"),
-                            string(target, "expr").replace("$__rate_interval", "1m"),
-                            target.has("legendFormat") ? string(target, "legendFormat") : ""));
-                }
-            }
-        }
-        return queries;
+        return panels().stream().flatMap(panel -> ofPanel(panel).stream()).toList();
+    }
+
+    /** Returns the queries of a panel, with Grafana's interval variable replaced. */
+    static List<Query> ofPanel(JsonObject panel) {
+        return objects(panel, "targets").stream()
+                .map(target -> new Query(
+                        string(panel, "title"),
+                        string(target, "expr").replace("$__rate_interval", "1m"),
+                        target.has("legendFormat") ? string(target, "legendFormat") : ""))
+                .toList();
     }
 
     /**
@@ -90,6 +95,7 @@ record Query(String name, String expression, String template) {
     List<String> missingFrom(String exposition) {
         List<String> missing = new ArrayList<>();
         Set<String> exportedLabels = new HashSet<>(TARGET_LABELS);
+        CREATED_LABEL.matcher(expression).results().forEach(label -> exportedLabels.add(label.group(1)));
         for (Series selector : SELECTOR.matcher(expression)
                 .results()
                 .map(match -> new Series(match.group(1), match.group(2)))
