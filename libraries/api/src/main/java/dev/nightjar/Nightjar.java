@@ -377,6 +377,7 @@ public interface Nightjar extends AutoCloseable {
      *
      * @hidden
      */
+    @SuppressWarnings("InvalidBlockTag") // Error Prone does not know that Javadoc allows @hidden on a type
     interface Provider {
         /** Implements {@link Builder#start}, given the server's flags by name. */
         Nightjar start(Map<String, String> flags, Duration startTimeout, Duration requestTimeout);
