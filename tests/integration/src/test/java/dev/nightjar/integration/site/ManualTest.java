@@ -16,6 +16,7 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
@@ -56,7 +57,7 @@ class ManualTest {
 
     @Test
     void index_links_to_every_page() {
-        assertThat(links(documents.get(INDEX)).map(link -> target(INDEX, link)))
+        assertThat(links(document(INDEX)).map(link -> target(INDEX, link)))
                 .containsAll(pages().filter(page -> !page.equals(INDEX)).toList());
     }
 
@@ -68,7 +69,7 @@ class ManualTest {
 
     @Test
     void no_table_cell_is_a_paragraph() {
-        assertThat(pages().flatMap(page -> descendants(documents.get(page))
+        assertThat(pages().flatMap(page -> descendants(document(page))
                         .filter(TableCell.class::isInstance)
                         .map(ManualTest::text)
                         .filter(text -> words(text) > MAX_WORDS_IN_CELL)
@@ -78,6 +79,10 @@ class ManualTest {
 
     private Stream<Path> pages() {
         return documents.keySet().stream().filter(file -> file.startsWith(DOCS));
+    }
+
+    private Node document(Path file) {
+        return Objects.requireNonNull(documents.get(file));
     }
 
     private boolean exists(Path file, String link) {
