@@ -15,6 +15,10 @@ import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
+import java.io.DataInputStream;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.Socket;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.WebSocket;
@@ -164,12 +168,27 @@ class WebSocketTest {
         assertThat(received()).isEqualTo("pong");
     }
 
+    /** Uses a plain socket, because the JDK client can miss the end of a stream that directly follows part of a frame. */
     @Test
     void close_inside_a_frame_cuts_the_connection() throws Exception {
-        WebSocket socket = connect("/echo");
-        socket.sendText("half", true).get(60, TimeUnit.SECONDS);
-        socket.sendClose(WebSocket.NORMAL_CLOSURE, "").get(60, TimeUnit.SECONDS);
-        assertThat(received()).isEqualTo("closed 1006");
+        try (Socket socket =
+                new Socket(port.address().getAddress(), port.address().getPort())) {
+            socket.setSoTimeout(60_000);
+            InputStream in = socket.getInputStream();
+            OutputStream out = socket.getOutputStream();
+            out.write(("GET /echo HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+                            + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n")
+                    .getBytes(StandardCharsets.US_ASCII));
+            for (String head = ""; !head.endsWith("\r\n\r\n"); ) {
+                head += (char) new DataInputStream(in).readUnsignedByte();
+            }
+
+            out.write(new byte[] {(byte) 0x81, (byte) 0x84, 0, 0, 0, 0, 'h', 'a', 'l', 'f'}); // text, masked with zeros
+            assertThat(in.readNBytes(6)).containsExactly(0x81, 8, 'h', 'a', 'l', 'f');
+            out.write(new byte[] {(byte) 0x88, (byte) 0x80, 0, 0, 0, 0}); // close
+
+            assertThat(in.readAllBytes()).isEmpty();
+        }
     }
 
     @Test
