@@ -33,7 +33,14 @@ public final class ExportReader {
      */
     public ExportReader(InputStream in, int maxRequestBytes) throws IOException {
         parser = new PairParser(in, maxRequestBytes);
-        requireField(parser.next(), ExportWriter.HEADER, ExportWriter.VERSION);
+        Pair header = parser.next();
+        if (header != null
+                && isField(header, ExportWriter.HEADER, null)
+                && !isField(header, ExportWriter.HEADER, ExportWriter.VERSION)) {
+            throw error(
+                    header, "this release reads only version 1 of the format; the file may be from a newer release");
+        }
+        requireField(header, ExportWriter.HEADER, ExportWriter.VERSION);
         prefix = requireField(parser.next(), "prefix", null);
         requireField(parser.next(), "keys", "");
     }

@@ -63,6 +63,11 @@ final class PairParser {
             throw error("expected a key, a colon and a space");
         }
         column++;
+        skipBlanks();
+        if (indent > 0 && (column == line.length() || isComment())) { // YAML would take "color: #ff0000" for empty
+            throw error("the value is missing; write \"\" for an empty value, and quote a value that starts with #."
+                    + " Keys cannot be nested");
+        }
         return new Pair(number, indent, key, scalar(indent, false));
     }
 
@@ -75,10 +80,10 @@ final class PairParser {
     private boolean nextContentLine() throws IOException {
         for (String next = lines.next(); next != null; next = lines.next()) {
             moveTo(next);
+            if (column < line.length() && column > indentOf(line)) {
+                throw error("the line is indented with a tab; use spaces");
+            }
             if (column < line.length() && line.charAt(column) != '#') {
-                if (column > indentOf(line)) {
-                    throw error("the line is indented with a tab; use spaces");
-                }
                 return true;
             }
         }
@@ -206,8 +211,11 @@ final class PairParser {
             int indent = indentOf(next);
             boolean empty = indent == next.length() && (blockIndent == 0 || indent <= blockIndent);
             if (!empty) {
-                if (indent <= parentIndent || indent < blockIndent) {
+                if (indent <= parentIndent) {
                     break;
+                }
+                if (indent < blockIndent) { // YAML would drop such a line if it starts with #
+                    throw error("the line is indented less than the first line of its block");
                 }
                 blockIndent = blockIndent == 0 ? indent : blockIndent;
                 contentEnd = text.append(next, blockIndent, next.length()).length();

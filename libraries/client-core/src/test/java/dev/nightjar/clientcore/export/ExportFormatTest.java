@@ -156,7 +156,7 @@ class ExportFormatTest {
                     app/url:   http://db:5432/#top   # a comment
                   # another comment
                     app/two words : -1.10
-                    app/empty:
+                    app/empty: ""
                     'app/escapes': "\\u00fc\\ud83d\\ude00\\/\\e\\0"
                     app/script: | # a comment
 
@@ -175,11 +175,15 @@ class ExportFormatTest {
     @ParameterizedTest
     @CsvSource(delimiter = '~', quoteCharacter = '`', textBlock = """
             `  other: 1`                     ~ line 4: the key does not start with the prefix
+            `  app/a:`                       ~ line 4: the value is missing
+            `  app/a: #ff0000`               ~ line 4: the value is missing
+            `  app/a: |;    one;   # two`    ~ line 6: the line is indented less than
+            `  app/a: |;    one;\t# two`     ~ line 6: the line is indented with a tab
             `  "": 1`                        ~ line 4: the key is empty
             `app/a: 1`                       ~ line 4: expected an indented key
             `\tapp/a: 1`                     ~ line 4: the line is indented with a tab
             `  app/a=1`                      ~ line 4: expected a key, a colon and a space
-            `  app/a:;    app/b: 1`          ~ line 5: the key is not indented like the first one
+            `  app/a: 1;    app/b: 1`        ~ line 5: the key is not indented like the first one
             `  app/a: one;    two`           ~ line 5: expected a key
             `  ? app/a;  app/b: 1`           ~ line 5: expected a key
             `  app/a: {"b":1}`               ~ line 4: this YAML syntax is not supported
@@ -208,7 +212,8 @@ class ExportFormatTest {
     @Test
     void header_needs_the_version_and_a_prefix_in_utf8() {
         assertThatThrownBy(() -> read(HEADER.replace('1', '2')))
-                .hasMessage("line 1: expected the line 'nightjar-export: 1'");
+                .hasMessageStartingWith("line 1: this release reads only version 1");
+        assertThatThrownBy(() -> read("a: b")).hasMessage("line 1: expected the line 'nightjar-export: 1'");
         assertThatThrownBy(() -> read("nightjar-export: 1\nkeys:\nend: true"))
                 .hasMessage("line 2: expected the line 'prefix: PREFIX'");
         assertThatThrownBy(() -> read(HEADER.getBytes(UTF_16))).hasMessage("line 1: the text is not in UTF-8");

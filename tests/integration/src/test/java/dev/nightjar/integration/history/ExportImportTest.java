@@ -138,7 +138,9 @@ class ExportImportTest {
                         "Keys that are not in the file, and are kept without --delete: 1.",
                         "From revision " + base + " to " + file + ": 2 to put, 0 to delete.",
                         "This is one transaction.",
-                        "Imported at revision " + (base + 1) + ". To undo this run, revert to revision " + base + ".");
+                        "Imported at revision " + (base + 1)
+                                + ". To undo this run and any later changes, revert \"app/\" to revision " + base
+                                + ".");
         write(text);
         assertThat(ctl("import -y --delete " + file).out()).contains("- \"app/extra\"", "0 to put, 1 to delete");
         assertThat(state()).isEqualTo(Map.of("app/changed", "new", "app/new", "new", "app/same", "old", "app0", "old"));
@@ -262,7 +264,7 @@ class ExportImportTest {
             assertThat(run.code()).isEqualTo(1);
             assertThat(run.err()).contains("database space exceeded", "Run the command again");
             int written = Integer.parseInt(run.err().replaceFirst("(?s).* (\\d+) of 12 keys are known.*", "$1"));
-            assertThat(run.err()).contains("Stopped at the transaction from \"app/%03d\"".formatted(written));
+            assertThat(run.err()).contains("The write of \"app/%03d\" failed".formatted(written));
             assertThat(ctl(small, "get app/ --prefix --keys-only").out().split("\\s+"))
                     .hasSizeBetween(written, written + 1);
 

@@ -125,7 +125,8 @@ class RevertTest {
                         "- \"app/\\xff\"",
                         "From revision " + bad + " back to " + good + ": 2 to put, 1 to delete.",
                         "This is one transaction.",
-                        "Reverted at revision " + (bad + 1) + ". To undo this run, revert to revision " + bad + ".");
+                        "Reverted at revision " + (bad + 1)
+                                + ". To undo this run and any later changes, revert to revision " + bad + ".");
         assertThat(state()).isEqualTo(before);
         assertThat(ctl("revert app/ --to " + good)).isEqualTo(new Run(0, "Nothing to write.\n", ""));
         assertThat(ctl("revert app/ -y --to " + bad).code()).isZero();

@@ -208,6 +208,11 @@ public final class CommandContext {
         return Connection.open(connectionOptions(new PasswordReader(console, console.err())));
     }
 
+    /** Returns whether {@link #connectionOptions()} would read a password from standard input. */
+    public boolean promptsForPassword() {
+        return token.isEmpty() && password == null && user != null && !user.isEmpty() && !user.contains(":");
+    }
+
     /** Returns the connection options, prompting for the password if {@code --user} has none. */
     public ConnectionOptions connectionOptions() {
         return connectionOptions(new PasswordReader(console));

@@ -5,6 +5,7 @@
 package dev.nightjar.ctl.command.history;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.cli.text.Quoted;
 import dev.nightjar.cli.text.RawText;
 import dev.nightjar.clientcore.export.ExportFormatException;
 import dev.nightjar.clientcore.export.ExportReader;
@@ -73,8 +74,12 @@ public final class ImportCommand extends CtlCommand {
         if (context.format() != OutputFormat.SIMPLE) {
             throw new CtlException(ExitCode.UNSUPPORTED, "import supports only the simple output format");
         }
-        ConnectionOptions cluster = context.connectionOptions();
         boolean piped = file.equals(STANDARD_INPUT);
+        if (piped && context.promptsForPassword()) {
+            throw CtlException.badArguments(
+                    "the file is on standard input, so the password cannot be read there; set ETCDCTL_PASSWORD");
+        }
+        ConnectionOptions cluster = context.connectionOptions();
         String name = piped ? "standard input" : file;
         try (SortedEntries entries = new SortedEntries(SortedEntries.CHUNK_BYTES)) {
             ByteString prefix;
@@ -94,7 +99,7 @@ public final class ImportCommand extends CtlCommand {
                         connection,
                         base,
                         options,
-                        wording(base),
+                        wording(prefix, base),
                         context.console().out())) {
                     RangeHistory.diff(history.keysAt(base), () -> next(entries), change -> add(plan, change, limits));
                     printKeptKeys(plan);
@@ -153,7 +158,8 @@ public final class ImportCommand extends CtlCommand {
             throw new ExportFormatException(
                     line,
                     "the key and its value do not fit into a request of " + limits.maxRequestBytes()
-                            + " bytes; if the server allows more, pass its --max-request-bytes");
+                            + " bytes, with a margin for the condition and the header;"
+                            + " pass a larger --max-request-bytes to let the server decide");
         }
     }
 
@@ -174,10 +180,10 @@ public final class ImportCommand extends CtlCommand {
         }
     }
 
-    private static WritePlan.Wording wording(long base) {
+    private static WritePlan.Wording wording(ByteString prefix, long base) {
         return new WritePlan.Wording(
                 "imported",
-                "revision " + base,
+                Quoted.of(prefix) + " to revision " + base,
                 "it exceeds the server's request limit",
                 "the keys that are marked with ! were not written",
                 "keys that have a lease in the cluster cannot be imported",

@@ -162,7 +162,7 @@ public final class RevertCommand extends CtlCommand {
     private WritePlan.Wording wording(long base, boolean fromCopy) {
         return new WritePlan.Wording(
                 "reverted",
-                "revision " + base + (fromCopy ? " without the --from-* flags" : ""),
+                "to revision " + base + (fromCopy ? " without the --from-* flags" : ""),
                 overwrite
                         ? "its value exceeds the server's request limit"
                         : "its value is too large for a conditional write, and needs --overwrite",

@@ -50,7 +50,7 @@ final class WritePlan implements Closeable {
      * The parts of the messages that differ between the commands.
      *
      * @param done what happens to a key, such as "reverted"
-     * @param undoTarget what to pass to {@code revert} to undo the run
+     * @param undoTarget completes "revert ...", such as "to revision 7"
      * @param tooLarge why a single write that the server finds too large is left
      * @param leftError the error if keys were left while the plan was applied
      * @param skippedError the error if keys were {@linkplain #skip skipped}
@@ -180,7 +180,9 @@ final class WritePlan implements Closeable {
         requireComplete();
         String done =
                 Character.toUpperCase(wording.done().charAt(0)) + wording.done().substring(1);
-        print("%s at revision %d. To undo this run, revert to %s.", done, revision, wording.undoTarget());
+        print(
+                "%s at revision %d. To undo this run and any later changes, revert %s.",
+                done, revision, wording.undoTarget());
     }
 
     private void apply() throws IOException {
@@ -196,23 +198,22 @@ final class WritePlan implements Closeable {
                         ? "; set --max-txn-ops and --max-request-bytes to the server's limits, or raise the"
                                 + " limits on the server"
                         : "";
-                // Even an error does not prove that nothing was written: etcd applies the write that exceeds its quota.
-                String reason =
-                        ("%s%s\nStopped at the transaction from %s to %s, which may or may not have been applied."
-                                        + " Earlier keys are %s unless they are marked with !, and later keys are not")
-                                .formatted(
-                                        RpcErrors.message(e),
-                                        hint,
-                                        Quoted.of(request.getCompareList()
-                                                .getFirst()
-                                                .getKey()),
-                                        Quoted.of(request.getCompareList()
-                                                .getLast()
-                                                .getKey()),
-                                        wording.done());
+                String reason = RpcErrors.message(e) + hint + "\n" + describeStop(request, i);
                 throw new CtlException(ExitCode.ERROR, incomplete(reason, "for a new plan", true), e);
             }
         }
+    }
+
+    /** Even an error does not prove that nothing was written: etcd applies the write that exceeds its quota. */
+    private String describeStop(TxnRequest failed, long index) {
+        String first = Quoted.of(failed.getCompareList().getFirst().getKey());
+        String last = Quoted.of(failed.getCompareList().getLast().getKey());
+        String text = "The write of %s failed, but it may have been applied"
+                .formatted(failed.getCompareCount() == 1 ? first : "the keys from " + first + " to " + last);
+        if (index > 0) {
+            text += ". Earlier keys are " + wording.done() + " unless they are marked with !";
+        }
+        return index + 1 < transactions ? text + ". Later keys are unchanged" : text;
     }
 
     private void requireComplete() {
@@ -229,7 +230,8 @@ final class WritePlan implements Closeable {
 
     private String incomplete(String reason, String retry, boolean mayHaveWritten) {
         out.flush(); // so that the list of keys precedes the error
-        String undo = mayHaveWritten ? ", or undo this run by reverting to " + wording.undoTarget() : "";
+        String undo =
+                mayHaveWritten ? ", or undo this run and any later changes by reverting " + wording.undoTarget() : "";
         return "%s; %d of %d keys are known to be %s.\nRun the command again %s%s."
                 .formatted(reason, written, puts + deletes + skipped, wording.done(), retry, undo);
     }
