@@ -64,8 +64,8 @@ export default defineConfig({
   },
   vite: {
     publicDir: PUBLIC,
+    server: { fs: { allow: [SITE, DOCS] } }, // not the whole checkout, which may hold a data directory
     // The pages are outside this directory, so their imports would not find its node_modules.
-    server: { fs: { allow: [ROOT] } },
     resolve: { alias: { vue: path.join(SITE, 'node_modules/vue') } },
     build: { chunkSizeWarningLimit: 2000 }, // in kB; the search index is one chunk
   },
