@@ -176,9 +176,15 @@ class WebSocketTest {
             socket.setSoTimeout(60_000);
             InputStream in = socket.getInputStream();
             OutputStream out = socket.getOutputStream();
-            out.write(("GET /echo HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
-                            + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n")
-                    .getBytes(StandardCharsets.US_ASCII));
+            out.write("""
+                    GET /echo HTTP/1.1\r
+                    Host: localhost\r
+                    Connection: Upgrade\r
+                    Upgrade: websocket\r
+                    Sec-WebSocket-Version: 13\r
+                    Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r
+                    \r
+                    """.getBytes(StandardCharsets.US_ASCII));
             for (String head = ""; !head.endsWith("\r\n\r\n"); ) {
                 head += (char) new DataInputStream(in).readUnsignedByte();
             }
