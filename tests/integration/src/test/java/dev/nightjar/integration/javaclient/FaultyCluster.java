@@ -57,6 +57,7 @@ final class FaultyCluster implements AutoCloseable {
     private final List<Relay> relays;
     private final List<ProxyProcess> proxies = new ArrayList<>();
     private final List<String> endpoints = new ArrayList<>();
+    private final List<Relay> dropping = new ArrayList<>();
     private final List<ServerUnderTest> paused = new ArrayList<>();
     private final List<ServerUnderTest> stopping = new ArrayList<>();
     private final List<NightjarClient> clients = new ArrayList<>();
@@ -179,8 +180,14 @@ final class FaultyCluster implements AutoCloseable {
                 }
             }
             case RESET_CONNECTIONS -> relays.get(member).resetConnections();
-            case DROP_TRAFFIC -> relays.get(member).dropTraffic();
-            case DROP_RESPONSES -> relays.get(member).dropResponses();
+            case DROP_TRAFFIC -> {
+                dropping.add(relays.get(member));
+                relays.get(member).dropTraffic();
+            }
+            case DROP_RESPONSES -> {
+                dropping.add(relays.get(member));
+                relays.get(member).dropResponses();
+            }
             case RESTART_ALL -> {
                 servers().forEach(ServerUnderTest::kill);
                 heal();
@@ -191,6 +198,11 @@ final class FaultyCluster implements AutoCloseable {
     /** Removes all faults, and waits until each member serves linearizable reads. */
     void heal() {
         relays.forEach(Relay::heal);
+        if (!proxies.isEmpty()) {
+            // A connection that has lost data stays silent. Our client replaces it, but grpc-proxy never does.
+            dropping.forEach(Relay::resetConnections);
+        }
+        dropping.clear();
         members.links().ifPresent(PeerLinks::heal);
         paused.stream().filter(ServerUnderTest::isAlive).forEach(ServerUnderTest::resume);
         paused.clear();
