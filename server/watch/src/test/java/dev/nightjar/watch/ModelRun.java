@@ -29,6 +29,9 @@ final class ModelRun {
     private static final int STEPS = 1500;
     private static final int CLIENTS = 3;
 
+    /** Detects an endless loop. If all limits are 1, delivering a long backlog can take over 100,000 tasks. */
+    private static final int MAX_TASKS = 1_000_000;
+
     private final Random random;
     private final Collaborators collaborators;
     private final MemoryStore store;
@@ -315,7 +318,7 @@ final class ModelRun {
     private void runQueued() {
         int tasks = 0;
         while (server.runOne()) {
-            assertThat(++tasks).as("tasks until all is delivered").isLessThan(100_000);
+            assertThat(++tasks).as("tasks until all is delivered").isLessThan(MAX_TASKS);
             clients.forEach(client -> client.sink().endOfTask());
         }
     }
