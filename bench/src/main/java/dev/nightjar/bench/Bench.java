@@ -87,7 +87,8 @@ public final class Bench implements Callable<Integer> {
     @Option(
             names = "--rounds",
             paramLabel = "N",
-            description = "Rounds of everyday and start-up. Default: 3, or 1 with --quick.")
+            description = "Rounds of each scenario. Default: 3 for everyday, start-up and background-jobs, and 1 for"
+                    + " the others or with --quick.")
     private @Nullable Integer rounds;
 
     @Option(names = "--list", description = "List the scenarios.")
@@ -169,8 +170,7 @@ public final class Bench implements Callable<Integer> {
 
     private int measure() throws IOException, InterruptedException {
         Scale scale = scale();
-        int roundCount = rounds == null ? scale.pick(1, 3) : rounds;
-        if (roundCount < 1) {
+        if (rounds != null && rounds < 1) {
             throw new ParameterException(line, "--rounds must be at least 1");
         }
         List<Scenario> selected = select();
@@ -178,6 +178,9 @@ public final class Bench implements Callable<Integer> {
         Map<String, String> environment = new LinkedHashMap<>();
         environment.put("Date", LocalDate.now(ZoneOffset.UTC).toString());
         environment.put("Scale", scale.name().toLowerCase(Locale.ROOT));
+        if (rounds != null) {
+            environment.put("Rounds", rounds.toString());
+        }
         environment.putAll(Machine.describe());
 
         List<Target> targets = remote.targets(line);
@@ -204,13 +207,20 @@ public final class Bench implements Callable<Integer> {
 
         ResultWriter results = new ResultWriter(directory, environment, versions);
         try {
-            return new Runner(targets, scale, roundCount, results, line.getOut()).run(selected);
+            return new Runner(targets, scale, this::roundsOf, results, line.getOut()).run(selected);
         } catch (InterruptedException e) {
             results.note("The run was interrupted.");
             throw e;
         } finally {
             report(directory);
         }
+    }
+
+    private int roundsOf(Scenario scenario) {
+        if (rounds != null && !(scenario instanceof GeneratorWarmUp)) {
+            return rounds;
+        }
+        return scenario.repeated() ? scale().pick(1, 3) : 1;
     }
 
     private Scale scale() {

@@ -18,24 +18,25 @@ import java.nio.file.FileSystemException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.ToIntFunction;
 
 /** Runs scenarios on the targets in turn, saves their rows and prints the progress. */
 final class Runner {
     private final List<Target> targets;
     private final Scale scale;
-    private final int rounds;
+    private final ToIntFunction<Scenario> rounds;
     private final ResultWriter results;
     private final PrintWriter out;
 
     /** Round 0 is the warm-up of a repeated scenario. */
-    private record Step(Scenario scenario, Target target, int round) {
+    private record Step(Scenario scenario, Target target, int round, int rounds) {
         String label() {
             String suffix = round == 0 ? ", warm-up" : ", round " + round;
-            return scenario.name() + " on " + target.label() + (scenario.repeated() ? suffix : "");
+            return scenario.name() + " on " + target.label() + (scenario.repeated() || rounds > 1 ? suffix : "");
         }
     }
 
-    Runner(List<Target> targets, Scale scale, int rounds, ResultWriter results, PrintWriter out) {
+    Runner(List<Target> targets, Scale scale, ToIntFunction<Scenario> rounds, ResultWriter results, PrintWriter out) {
         this.targets = targets;
         this.scale = scale;
         this.rounds = rounds;
@@ -69,16 +70,16 @@ final class Runner {
         for (Scenario scenario : scenarios) {
             if (scenario.localOnly() && !targets.stream().allMatch(Target::isLocal)) {
                 leftOut.add(scenario.name());
-            } else if (scenario.nightjarOnly()) {
-                steps.add(new Step(scenario, targets.getFirst(), 1)); // Nightjar is the first of the local targets
-            } else {
-                int first = scenario.repeated() && scale != Scale.QUICK ? 0 : 1;
-                for (int round = first; round <= (scenario.repeated() ? rounds : 1); round++) {
-                    for (Target target : order) {
-                        steps.add(new Step(scenario, target, round));
-                    }
-                    order = order.reversed(); // so that no target is always first
+                continue;
+            }
+            int first = scenario.repeated() && scale != Scale.QUICK ? 0 : 1;
+            int last = rounds.applyAsInt(scenario);
+            for (int round = first; round <= last; round++) {
+                // Nightjar is the first of the local targets.
+                for (Target target : scenario.nightjarOnly() ? targets.subList(0, 1) : order) {
+                    steps.add(new Step(scenario, target, round, last));
                 }
+                order = order.reversed(); // so that no target is always first
             }
         }
         if (!leftOut.isEmpty()) {

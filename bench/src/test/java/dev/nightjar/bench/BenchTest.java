@@ -70,6 +70,23 @@ class BenchTest {
         }
     }
 
+    @Test
+    void rounds_apply_to_a_scenario_that_runs_once_by_default() throws IOException {
+        Server server = NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
+                .addService(new ForgetfulKv())
+                .addService(new Maintenance(0, 0))
+                .build()
+                .start();
+        try {
+            Invocation run = Invocation.of(
+                    "--quick", "--rounds=2", "--endpoints=127.0.0.1:" + server.getPort(), "--out=" + directory, "get");
+
+            assertThat(run.output()).contains("[1/2] get on remote, round 1", "[2/2] get on remote, round 2");
+        } finally {
+            server.shutdownNow();
+        }
+    }
+
     @ParameterizedTest
     @CsvSource({"1500, 0, 1500 of 2048 MiB", "5000, 8192, 5000 of 8192 MiB", "1, 512, 1 of 512 MiB"})
     @Tag("full")

@@ -328,7 +328,7 @@ class ScenariosTest {
         return new Runner(
                 List.of(nightjar),
                 Scale.QUICK,
-                1,
+                _ -> 1,
                 new ResultWriter(directory, Map.of(), Map.of(nightjar.label(), "test")),
                 new PrintWriter(output));
     }

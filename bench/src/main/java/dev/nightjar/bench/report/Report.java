@@ -14,7 +14,6 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.StringJoiner;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -115,7 +114,7 @@ public final class Report {
             for (Metric metric : Stream.of(Metric.values()).filter(line::has).toList()) {
                 text.append("| " + line.any().title() + labelAndUnit(line.any(), metric) + " | ");
                 targets.forEach(target -> text.append(medianAndRange(line, target, metric) + " | "));
-                text.append(line.ratio(metric).map(Numbers::ratio).orElse(MISSING));
+                text.append(ratio(line, metric));
                 text.append(targets.stream()
                         .map(target ->
                                 String.valueOf(line.rounds(target, metric).size()))
@@ -132,6 +131,10 @@ public final class Report {
         return rounds.size() < 2
                 ? median
                 : median + " (" + Numbers.format(rounds.getFirst()) + "–" + Numbers.format(rounds.getLast()) + ")";
+    }
+
+    private static String ratio(Comparison line, Metric metric) {
+        return line.ratio(metric).map(Numbers::ratio).orElse(MISSING);
     }
 
     private static String labelAndUnit(Row row, Metric metric) {
@@ -158,11 +161,10 @@ public final class Report {
         for (Metric metric : metrics) {
             for (String target : targets) {
                 String heading = metrics.size() == 1 ? target : target + " " + metric.label();
-                columns.add(
-                        new Column(heading, line -> line.value(target, metric).map(Numbers::format)));
+                columns.add(new Column(heading, line -> medianAndRange(line, target, metric)));
             }
             if (targets.size() == 2 && table.compared().contains(metric)) {
-                columns.add(new Column("Ratio", line -> line.ratio(metric).map(Numbers::ratio)));
+                columns.add(new Column("Ratio", line -> ratio(line, metric)));
             }
         }
         StringBuilder text = new StringBuilder("\n## " + table.title() + "\n\n" + table.explanation() + "\n\n| |");
@@ -170,8 +172,7 @@ public final class Report {
         text.append("\n|---|" + "--:|".repeat(columns.size()) + "\n");
         for (Comparison line : lines) {
             text.append("| " + line.any().title() + unit(line.any(), metrics.getFirst()) + " |");
-            columns.forEach(
-                    column -> text.append(" " + column.cell().apply(line).orElse(MISSING) + " |"));
+            columns.forEach(column -> text.append(" " + column.cell().apply(line) + " |"));
             text.append("\n");
         }
         return text.toString();
@@ -185,5 +186,5 @@ public final class Report {
         };
     }
 
-    private record Column(String heading, Function<Comparison, Optional<String>> cell) {}
+    private record Column(String heading, Function<Comparison, String> cell) {}
 }

@@ -7,6 +7,7 @@ package dev.nightjar.bench.report;
 import com.google.gson.JsonNull;
 import dev.nightjar.bench.result.Results;
 import dev.nightjar.bench.result.Row;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Objects;
@@ -74,6 +75,7 @@ record TimeSeries(String name, List<String> targets, List<Row> rows) {
         for (String target : targets) {
             List<Double> values = rows.stream()
                     .filter(row -> row.target().equals(target))
+                    .sorted(Comparator.comparingDouble(TimeSeries::position)) // merges the rounds
                     .flatMap(value)
                     .toList();
             int fifth = values.size() / 5;

@@ -38,7 +38,7 @@ public interface Scenario {
         return nightjarOnly();
     }
 
-    /** Returns whether the scenario runs in several rounds, after a {@linkplain Trial#isWarmUp warm-up round}. */
+    /** Returns whether the scenario runs in several rounds by default, after a {@linkplain Trial#isWarmUp warm-up round}. */
     default boolean repeated() {
         return false;
     }

@@ -58,8 +58,10 @@ class ReportTest {
     @Test
     void samples_show_growth_and_keep_a_run_that_ended_early() throws IOException {
         ResultWriter results = writer("A", "B");
-        for (int i = 1; i <= 10; i++) {
-            results.add("A", Row.named("Aging").size(i, "revisions").sample(Map.of("Flat", 7.0, "Leak", 2.0 * i)));
+        for (int round = 1; round <= 2; round++) {
+            for (int i = 1; i <= 10; i++) {
+                results.add("A", Row.named("Aging").size(i, "revisions").sample(Map.of("Flat", 7.0, "Leak", 2.0 * i)));
+            }
         }
         results.add("B", Row.named("Aging").size(1, "revisions").sample(Map.of("Only B", 1.0)));
 
@@ -74,8 +76,8 @@ class ReportTest {
     @Test
     void sections_come_first_with_medians_and_ranges() throws IOException {
         ResultWriter results = writer("A", "B");
-        results.add("A", puts(1_000));
         for (int seconds : List.of(9, 1, 2)) {
+            results.add("A", puts(100L * seconds));
             results.add("A", start(seconds));
         }
         results.add("B", start(3));
@@ -86,7 +88,8 @@ class ReportTest {
                 .containsSubsequence(
                         "## Start-up",
                         "| Start, s | 2.00 (1.00–9.00) | 4.00 (3.00–5.00) | 0.50× | 3 and 2 |",
-                        "## Throughput")
+                        "## Throughput",
+                        "| Put, puts/s | 200 (100–900) | n/a | n/a |")
                 .containsOnlyOnce("| Start, s");
         assertThat(directory.resolve("start-up.svg"))
                 .content(StandardCharsets.UTF_8)
