@@ -192,6 +192,7 @@ final class LeaseSimulation implements AutoCloseable {
             while (step >= member.stalledUntilStep && member.applied < committed.applied && random.nextBoolean()) {
                 if (apply(member) instanceof Result.Leased result
                         && result.ttlSeconds() > 0
+                        && step < STEPS // the steps after these have no faults
                         && random.nextInt(5) == 0) {
                     member.stalledUntilStep = step + random.nextInt(150); // with a new lease, for about its TTL
                 }
