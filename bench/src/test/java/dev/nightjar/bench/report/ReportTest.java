@@ -118,11 +118,15 @@ class ReportTest {
     @Test
     @Tag("full")
     void published_reports_match_their_raw_results() throws IOException {
-        for (String run : List.of("default", "large")) {
-            Path published = Path.of("published", run);
+        List<Path> runs;
+        try (Stream<Path> directories = Files.list(Path.of("published"))) {
+            runs = directories.toList();
+        }
 
+        assertThat(runs).isNotEmpty();
+        for (Path published : runs) {
             assertThat(Report.write(Results.read(published), directory))
-                    .as("regenerate it with bench/run --report bench/published/" + run)
+                    .as("regenerate it with bench/run --report bench/" + published)
                     .usingCharset(StandardCharsets.UTF_8)
                     .hasSameTextualContentAs(published.resolve("report.md"), StandardCharsets.UTF_8);
         }
