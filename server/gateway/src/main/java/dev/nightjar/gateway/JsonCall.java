@@ -44,8 +44,8 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
 
     private static final Logger LOG = LoggerFactory.getLogger(JsonCall.class);
 
-    /** Returns offloaded conversions to the event loop; holds at most one request and one response chunk per call. */
-    private static final TimeSlicedQueue COMPLETIONS = new TimeSlicedQueue();
+    /** Holds at most two tasks per call: one for its next request, and one for a converted response chunk. */
+    private static final TimeSlicedQueue TIME_SLICES = new TimeSlicedQueue();
 
     private enum State {
         NEW,
@@ -75,7 +75,7 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
         this.route = route;
         this.headers = headers;
         eventStream = format instanceof EventStreamFormat;
-        reader = new JsonRequestReader(http, route, this::offload, this);
+        reader = new JsonRequestReader(http, route, this::offload, this::runInTimeSlice, this);
         writer = new JsonResponseWriter(http, route, format, this::offload, this::onDrained);
         delivered = http.memory().request();
         http.read();
@@ -193,10 +193,11 @@ final class JsonCall implements RawCall, HttpCall.Listener, JsonRequestReader.Si
      * exception in either aborts the call.
      */
     private void offload(Supplier<Runnable> work) {
-        route.conversionExecutor().execute(() -> {
-            Runnable continuation = runConversion(work);
-            COMPLETIONS.submit(http.eventLoop(), () -> runContinuation(continuation));
-        });
+        route.conversionExecutor().execute(() -> runInTimeSlice(runConversion(work)));
+    }
+
+    private void runInTimeSlice(Runnable continuation) {
+        TIME_SLICES.submit(http.eventLoop(), () -> runContinuation(continuation));
     }
 
     private Runnable runConversion(Supplier<Runnable> work) {

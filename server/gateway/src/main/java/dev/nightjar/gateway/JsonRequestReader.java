@@ -24,6 +24,7 @@ import java.io.InputStreamReader;
 import java.io.Reader;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -33,7 +34,8 @@ import org.jspecify.annotations.Nullable;
  * while the handler has paused reading. Not thread-safe; confined to the event loop.
  *
  * <p>Requests of up to {@link #MAX_INLINE_BYTES} are parsed on the event loop. Larger ones can take 50 ms or more and are
- * offloaded. Reading them pauses until there is memory for the whole request.
+ * offloaded. Reading them pauses until there is memory for the whole request. On a stream, each request after the first
+ * waits for a time slice, because one read can hold a million small ones.
  */
 final class JsonRequestReader implements RequestReservation.Receiver {
 
@@ -73,6 +75,7 @@ final class JsonRequestReader implements RequestReservation.Receiver {
 
     private final Sink sink;
     private final Consumer<Supplier<Runnable>> offloader;
+    private final Executor timeSlices;
     private final HttpCall http;
     private final Route route;
     private final JsonObjectSplitter splitter;
@@ -86,6 +89,7 @@ final class JsonRequestReader implements RequestReservation.Receiver {
     private boolean reserved;
 
     private boolean awaitingMemory;
+    private boolean awaitingTimeSlice;
 
     private boolean parsing;
 
@@ -100,9 +104,11 @@ final class JsonRequestReader implements RequestReservation.Receiver {
     /** Set when no more requests will be delivered. Also read by the conversion thread. */
     private volatile boolean done;
 
-    JsonRequestReader(HttpCall http, Route route, Consumer<Supplier<Runnable>> offloader, Sink sink) {
+    JsonRequestReader(
+            HttpCall http, Route route, Consumer<Supplier<Runnable>> offloader, Executor timeSlices, Sink sink) {
         this.sink = sink;
         this.offloader = offloader;
+        this.timeSlices = timeSlices;
         this.http = http;
         this.route = route;
         splitter = new JsonObjectSplitter(route.maxJsonBytes(), route.maxJsonValues(), http::buffer);
@@ -172,15 +178,15 @@ final class JsonRequestReader implements RequestReservation.Receiver {
         buffered.release();
     }
 
-    /** Delivers all complete requests, unless reading is paused. */
+    /** Delivers or offloads the next complete request, unless reading is paused. */
     private void deliver() {
         if (delivering) {
             return;
         }
         delivering = true;
         try {
-            while (canDeliver() && deliverNext()) {
-                // each iteration delivers or offloads one request
+            if (canDeliver()) {
+                deliverNext();
             }
             charge();
             if (bodyEnded && canDeliver()) {
@@ -191,26 +197,26 @@ final class JsonRequestReader implements RequestReservation.Receiver {
         } finally {
             delivering = false;
         }
-        if (!bodyEnded && !parsing && ((autoRead && !awaitingMemory) || done)) {
+        if (!bodyEnded && (canDeliver() || (done && !parsing))) {
             http.read();
         }
     }
 
     private boolean canDeliver() {
-        return autoRead && !done && !parsing && !awaitingMemory;
+        return autoRead && !done && !parsing && !awaitingMemory && !awaitingTimeSlice;
     }
 
-    private boolean deliverNext() throws StatusException {
+    private void deliverNext() throws StatusException {
         ByteBuf message = parsed;
         if (message != null) {
             parsed = null;
             deliver(message);
-            return true;
+            return;
         }
         ByteBuf json = splitter.next();
         if (json == null) {
             reserveIfLarge();
-            return false;
+            return;
         }
         buffered.markProgress();
         try {
@@ -229,7 +235,6 @@ final class JsonRequestReader implements RequestReservation.Receiver {
         } finally {
             json.release();
         }
-        return true;
     }
 
     private void reserveIfLarge() {
@@ -309,6 +314,16 @@ final class JsonRequestReader implements RequestReservation.Receiver {
         if (route.hasUnaryRequest()) {
             close(); // like etcd, ignore anything after the first object
             sink.onLastRequest();
+        } else {
+            awaitingTimeSlice = true;
+            timeSlices.execute(this::onTimeSlice);
+        }
+    }
+
+    private void onTimeSlice() {
+        awaitingTimeSlice = false;
+        if (!done) {
+            deliver();
         }
     }
 

@@ -22,6 +22,9 @@ final class JsonSamples {
     /** Lower expansion limit for streams, which can hold any number of messages that each have a fixed cost. */
     private static final int MAX_STREAM_BYTES = 12 << 10;
 
+    /** A message on an open stream is allowed this fraction of the cost of a request, which includes its connection. */
+    private static final int MESSAGES_PER_REQUEST = 32;
+
     private JsonSamples() {}
 
     private static MethodDescriptor method(String path) {
@@ -30,8 +33,21 @@ final class JsonSamples {
 
     /** Expands a template into a request body. */
     static byte[] body(String path, byte[] template) {
-        boolean stream = method(path).toProto().getClientStreaming();
-        return Template.expand(template, stream ? MAX_STREAM_BYTES : 2 * Samples.MAX_MESSAGE_BYTES);
+        return Template.expand(template, isStream(path) ? MAX_STREAM_BYTES : 2 * Samples.MAX_MESSAGE_BYTES);
+    }
+
+    /** Returns how many requests the messages in the bytes are worth at most, if they are sent on a stream. */
+    static int streamedRequests(byte[] bytes) {
+        return (int) Bytes.asList(bytes).stream().filter(b -> b == '{').count() / MESSAGES_PER_REQUEST;
+    }
+
+    /** Like {@link #streamedRequests(byte[])}, but 0 for a path that takes a single message. */
+    static int streamedRequests(String path, byte[] bytes) {
+        return isStream(path) ? streamedRequests(bytes) : 0;
+    }
+
+    private static boolean isStream(String path) {
+        return method(path).toProto().getClientStreaming();
     }
 
     static byte[] valid(String path) {
@@ -64,7 +80,9 @@ final class JsonSamples {
                         shape("/v3/kv/txn", "", 15, nestedTxn, ""),
                         shape("/v3/cluster/member/add", "{\"peerURLs\":[", 19, "\"\",", "\"\"]}"),
                         shape("/v3/auth/authenticate", "{\"name\":\"", 17, "\\u00e9", "\"}"),
-                        shape("/v3/watch", "", 6, "{\"create_request\":{\"key\":\"aw==\"}}", ""))
+                        shape("/v3/watch", "", 8, "{\"create_request\":{\"key\":\"aw==\"}}", ""),
+                        shape("/v3/watch", "", 10, "{}", ""),
+                        shape("/v3/lease/keepalive", "", 10, "{}", ""))
                 .forEach(shape -> seeds.add(Input.of(mode, PATHS.indexOf(shape.getKey()), shape.getValue())));
         return seeds;
     }

@@ -62,11 +62,13 @@ final class JsonTarget implements FuzzTarget {
         Input input = Input.parse(bytes);
         if (input.mode(Mode.values()) == Mode.CONNECTION) {
             long responseBytes = server.sendAsClient(input.payload());
-            return new Traffic(input.payload().length + responseBytes, 1 + input.count("HTTP/"));
+            int requests = 1 + input.count("HTTP/") + JsonSamples.streamedRequests(input.payload());
+            return new Traffic(input.payload().length + responseBytes, requests);
         }
         String path = input.select(JsonSamples.PATHS);
         byte[] request = post(path, JsonSamples.body(path, input.payload()));
-        return new Traffic(request.length + server.sendAsClient(request), 1);
+        int requests = 1 + JsonSamples.streamedRequests(path, request);
+        return new Traffic(request.length + server.sendAsClient(request), requests);
     }
 
     private static byte[] post(String path, byte[] body) {

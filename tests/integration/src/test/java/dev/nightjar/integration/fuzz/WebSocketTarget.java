@@ -81,7 +81,10 @@ final class WebSocketTarget implements FuzzTarget {
             case HANDSHAKE -> frame(FIN | TEXT, JsonSamples.valid(path));
         };
         long responseBytes = server.sendAsClient(handshake, frames);
-        int requests = 1 + (mode == Mode.HANDSHAKE ? input.count("HTTP/") : 0);
+        int requests = 1
+                + (mode == Mode.HANDSHAKE
+                        ? input.count("HTTP/") + JsonSamples.streamedRequests(handshake)
+                        : JsonSamples.streamedRequests(path, frames));
         return new Traffic(handshake.length + frames.length + responseBytes, requests);
     }
 
