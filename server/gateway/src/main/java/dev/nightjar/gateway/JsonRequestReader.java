@@ -34,8 +34,8 @@ import org.jspecify.annotations.Nullable;
  * while the handler has paused reading. Not thread-safe; confined to the event loop.
  *
  * <p>Requests of up to {@link #MAX_INLINE_BYTES} are parsed on the event loop. Larger ones can take 50 ms or more and are
- * offloaded. Reading them pauses until there is memory for the whole request. On a stream, each request after the first
- * waits for a time slice, because one read can hold a million small ones.
+ * offloaded. Reading them pauses until there is memory for the whole request. On a stream, the requests after the first
+ * are parsed in time slices of about {@code MAX_INLINE_BYTES} each, because one read can hold a million small ones.
  */
 final class JsonRequestReader implements RequestReservation.Receiver {
 
@@ -43,6 +43,9 @@ final class JsonRequestReader implements RequestReservation.Receiver {
 
     /** Any request of this size is parsed within a millisecond. */
     static final int MAX_INLINE_BYTES = 8 * 1024;
+
+    /** The least that a request counts against a time slice, because even an empty one has a fixed cost. */
+    static final int MIN_REQUEST_BYTES = 256;
 
     private static final Status UNEXPECTED_EOF = Status.INVALID_ARGUMENT.withDescription("unexpected EOF");
 
@@ -90,6 +93,9 @@ final class JsonRequestReader implements RequestReservation.Receiver {
 
     private boolean awaitingMemory;
     private boolean awaitingTimeSlice;
+
+    /** How much more JSON may be parsed before the next time slice. */
+    private int remainingSliceBytes;
 
     private boolean parsing;
 
@@ -178,15 +184,15 @@ final class JsonRequestReader implements RequestReservation.Receiver {
         buffered.release();
     }
 
-    /** Delivers or offloads the next complete request, unless reading is paused. */
+    /** Delivers the complete requests, until reading is paused or the time slice is used up. */
     private void deliver() {
         if (delivering) {
             return;
         }
         delivering = true;
         try {
-            if (canDeliver()) {
-                deliverNext();
+            while (canDeliver() && deliverNext()) {
+                // each iteration delivers or offloads one request
             }
             charge();
             if (bodyEnded && canDeliver()) {
@@ -206,19 +212,20 @@ final class JsonRequestReader implements RequestReservation.Receiver {
         return autoRead && !done && !parsing && !awaitingMemory && !awaitingTimeSlice;
     }
 
-    private void deliverNext() throws StatusException {
+    private boolean deliverNext() throws StatusException {
         ByteBuf message = parsed;
         if (message != null) {
             parsed = null;
             deliver(message);
-            return;
+            return true;
         }
         ByteBuf json = splitter.next();
         if (json == null) {
             reserveIfLarge();
-            return;
+            return false;
         }
         buffered.markProgress();
+        remainingSliceBytes -= Math.max(MIN_REQUEST_BYTES, json.readableBytes());
         try {
             if (json.readableBytes() <= MAX_INLINE_BYTES) {
                 deliver(toProtobuf(json));
@@ -235,6 +242,7 @@ final class JsonRequestReader implements RequestReservation.Receiver {
         } finally {
             json.release();
         }
+        return true;
     }
 
     private void reserveIfLarge() {
@@ -314,7 +322,7 @@ final class JsonRequestReader implements RequestReservation.Receiver {
         if (route.hasUnaryRequest()) {
             close(); // like etcd, ignore anything after the first object
             sink.onLastRequest();
-        } else {
+        } else if (remainingSliceBytes <= 0) {
             awaitingTimeSlice = true;
             timeSlices.execute(this::onTimeSlice);
         }
@@ -322,7 +330,8 @@ final class JsonRequestReader implements RequestReservation.Receiver {
 
     private void onTimeSlice() {
         awaitingTimeSlice = false;
-        if (!done) {
+        remainingSliceBytes = MAX_INLINE_BYTES;
+        if (!done) { // an ended call must not read from a connection that may serve the next one
             deliver();
         }
     }

@@ -26,13 +26,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Checks that the event loop polls its other connections between the requests of a stream, however they arrive. */
+/** Checks that the event loop polls its other connections between batches of a stream's requests, however they arrive. */
 class RequestStreamTest {
-    private static final int COUNT = 100;
+    private static final int COUNT = 200;
+    private static final int BATCH = JsonRequestReader.MAX_INLINE_BYTES / JsonRequestReader.MIN_REQUEST_BYTES;
     private static final List<String> REQUESTS = IntStream.range(0, COUNT)
             .mapToObj("{\"cancel_request\":{\"watch_id\":%d}}"::formatted)
             .toList();
@@ -48,6 +50,7 @@ class RequestStreamTest {
             """;
 
     private final LinkedBlockingQueue<String> events = new LinkedBlockingQueue<>();
+    private final AtomicInteger largestBatch = new AtomicInteger();
     private final EventLoops loops = EventLoops.create(1);
     private final WireServer server;
     private final Socket socket;
@@ -80,7 +83,7 @@ class RequestStreamTest {
 
         send("POST /v3/watch HTTP/1.1\r\nhost: x\r\ncontent-length: " + body.length() + "\r\n\r\n" + body);
 
-        assertPollAfterEachRequest();
+        assertThat(largestBatch()).isLessThanOrEqualTo(BATCH);
         assertThat(nextEvent()).isEqualTo("half-close");
     }
 
@@ -90,7 +93,7 @@ class RequestStreamTest {
 
         send(frame(String.join("", REQUESTS)));
 
-        assertPollAfterEachRequest();
+        assertThat(largestBatch()).as("a slice is neither exceeded nor wasted").isEqualTo(BATCH);
     }
 
     @Test
@@ -99,7 +102,7 @@ class RequestStreamTest {
 
         send(String.join("", REQUESTS.stream().map(RequestStreamTest::frame).toList()));
 
-        assertPollAfterEachRequest();
+        assertThat(largestBatch()).isLessThanOrEqualTo(BATCH);
     }
 
     private void upgrade() throws IOException {
@@ -118,11 +121,12 @@ class RequestStreamTest {
         socket.getOutputStream().write(bytes.getBytes(ISO_8859_1));
     }
 
-    private void assertPollAfterEachRequest() throws InterruptedException {
+    /** Waits for all requests in their order, and returns the most that one round of the event loop delivered. */
+    private int largestBatch() throws InterruptedException {
         for (int id = 0; id < COUNT; id++) {
             assertThat(nextEvent()).isEqualTo("request " + id);
-            assertThat(nextEvent()).isEqualTo("poll");
         }
+        return largestBatch.get();
     }
 
     private String nextEvent() throws InterruptedException {
@@ -131,6 +135,7 @@ class RequestStreamTest {
 
     private final class Recorder implements RawCall.Listener {
         private final RawCall call;
+        private int batch;
 
         Recorder(RawCall call) {
             this.call = call;
@@ -138,16 +143,17 @@ class RequestStreamTest {
 
         @Override
         public void onMessage(ByteBuf message) {
+            if (batch++ == 0) {
+                // Unlike a submitted task, a scheduled one waits for the next round of the event loop.
+                var _ = call.eventLoop().schedule(() -> batch = 0, 0, TimeUnit.NANOSECONDS);
+            }
+            largestBatch.accumulateAndGet(batch, Math::max);
             try {
-                events.add("request "
-                        + WatchRequest.parseFrom(message.nioBuffer())
-                                .getCancelRequest()
-                                .getWatchId());
+                WatchRequest request = WatchRequest.parseFrom(message.nioBuffer());
+                events.add("request " + request.getCancelRequest().getWatchId());
             } catch (InvalidProtocolBufferException e) {
                 throw new UncheckedIOException(e);
             }
-            // Unlike a submitted task, a scheduled one waits for the next round of the event loop.
-            var _ = call.eventLoop().schedule(() -> events.add("poll"), 0, TimeUnit.NANOSECONDS);
         }
 
         @Override
