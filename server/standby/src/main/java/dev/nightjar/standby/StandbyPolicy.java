@@ -73,6 +73,9 @@ final class StandbyPolicy implements Cloneable {
     /** For how long polls may fail before another member is tried. */
     private static final long POLL_TIMEOUT = 5 * SECOND;
 
+    /** An older status does not show whether the backlog is still small enough for a watch. */
+    private static final long MAX_STATUS_AGE = 2 * SECOND;
+
     /** For how long the other tasks may fail while polls succeed. */
     private static final long TASK_TIMEOUT = 15 * SECOND;
 
@@ -81,6 +84,9 @@ final class StandbyPolicy implements Cloneable {
 
     /** A cluster that has taken over restores its fence within this time. */
     private static final long FENCE_RESTORED_WITHIN = 5 * SECOND;
+
+    /** A call that raises a fence can take effect for this long, even if it has timed out or its leader is gone. */
+    private static final long FENCE_ARRIVES_WITHIN = 30 * SECOND;
 
     /**
      * The source counts as stopped after this many refused connection attempts, a second apart. A source that is only
@@ -196,6 +202,7 @@ final class StandbyPolicy implements Cloneable {
     private long polledAt;
     private long revisionBeforePoll;
     private boolean mayBeFenced;
+    private long fenceMayArriveUntil;
     private @Nullable Boolean fencedByOther;
     private long fencedByOtherUntil = FENCE_RESTORED_WITHIN;
     private @Nullable String divergence;
@@ -210,13 +217,15 @@ final class StandbyPolicy implements Cloneable {
     private long triedAt = -1;
 
     // Copying.
-    private boolean verified;
     private boolean streaming;
     private @Nullable String snapshotCause;
     private long downloadedAt;
     private int failedDownloads;
     private long authRevision = -1;
     private boolean noFollower;
+
+    /** Whether the current event is a successful comparison. Any later, the source may have been restored again. */
+    private boolean justVerified;
 
     /** The last poll whose revision the watch has delivered. */
     private @Nullable SourceStatus delivered;
@@ -239,6 +248,7 @@ final class StandbyPolicy implements Cloneable {
         this.firstFence = firstFence;
         this.local = local;
         mayBeFenced = local.logged().getLastFence() != 0;
+        fenceMayArriveUntil = mayBeFenced ? FENCE_ARRIVES_WITHIN : 0;
         // A leader that keeps restarting must not cause a hash or a snapshot each time.
         schedule(Timer.HASH, status().getVerifiedRevision() == 0 ? STABLE_AFTER : MINUTE);
     }
@@ -341,6 +351,7 @@ final class StandbyPolicy implements Cloneable {
     // ---- Events
 
     private void record(StandbyEvent event) {
+        justVerified = false;
         // While a member computes a hash, other calls to it fail even if it is healthy.
         if (running.values().stream().map(Running::operation).anyMatch(StandbyPolicy::isHash)) {
             workedAt = now();
@@ -448,8 +459,8 @@ final class StandbyPolicy implements Cloneable {
             case SourceStatus polled -> onPolled(polled, since);
             case Verdict verdict
             when operation instanceof Verify -> {
-                verified = verdict == Verdict.EQUAL;
-                snapshotCause = verified ? null : "the source has compacted the revisions that would be compared";
+                justVerified = verdict == Verdict.EQUAL;
+                snapshotCause = justVerified ? null : "the source has compacted the revisions that would be compared";
             }
             case Verdict verdict -> noFollower = verdict == Verdict.NO_FOLLOWER;
             case StreamEnd end -> {
@@ -512,7 +523,7 @@ final class StandbyPolicy implements Cloneable {
             failure = null;
         }
         int otherFences = Fence.others(local.logged(), polled.fences()).size();
-        mayBeFenced = otherFences < polled.fences().size();
+        mayBeFenced = otherFences < polled.fences().size() || since < fenceMayArriveUntil;
         if (otherFences > 0) {
             fencedByOther = true;
             fencedByOtherUntil = now() + FENCE_RESTORED_WITHIN;
@@ -600,7 +611,6 @@ final class StandbyPolicy implements Cloneable {
         actions.add(new Action.Disconnect(cause));
         connection = Connection.CLOSING;
         source = null;
-        verified = false;
         authRevision = -1;
         failingSince.clear();
         scheduleConnect(reconnectDelay);
@@ -785,8 +795,6 @@ final class StandbyPolicy implements Cloneable {
         if (running.containsKey(Task.CHANGES) || !isDue(Timer.FOLLOW)) {
             return;
         }
-        boolean justVerified = verified;
-        verified = false;
         // Unlike changes, a snapshot that replaces the data may need less space than the standby uses now.
         boolean replaces = state() == State.BOOTSTRAPPING || current.compactedRevision() > local.revision();
         if (local.shortage() != null && !replaces) {
@@ -794,7 +802,11 @@ final class StandbyPolicy implements Cloneable {
         }
         String cause = causeOfSnapshot(current);
         if (cause == null) {
-            start(justVerified ? new Follow(null) : new Verify(SourceCosts.isSmall(current)));
+            if (justVerified) {
+                start(new Follow(null));
+            } else if (now() - workedAt <= MAX_STATUS_AGE) {
+                start(new Verify(SourceCosts.isSmall(current)));
+            }
         } else if (now() >= nextDownload(current)) {
             snapshotCause = cause;
             start(new Follow(SourceCosts.downloadTimeout(current, failedDownloads)));
@@ -947,6 +959,8 @@ final class StandbyPolicy implements Cloneable {
         if (targetRevision > 0 && (!streaming || local.revision() < targetRevision)) {
             if (now() > targetDeadline) {
                 abort("the standby has not reached revision " + targetRevision + " in time");
+            } else if (step == Step.TAKE_OVER) {
+                steps = List.of(Step.CHECK_FENCE, Step.TAKE_OVER); // the fence may be removed during the wait
             }
         } else if (step == Step.COPY_PASSWORDS && !needsPasswords()) {
             steps = steps.subList(1, steps.size());
@@ -958,6 +972,7 @@ final class StandbyPolicy implements Cloneable {
                 if (step == Step.RAISE_FENCE) {
                     fencedAt = now();
                     mayBeFenced = true;
+                    fenceMayArriveUntil = now() + FENCE_ARRIVES_WITHIN;
                 }
             }
         }

@@ -5,6 +5,7 @@
 package dev.nightjar.standby;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.proto.v1.SourceAddress;
@@ -47,6 +48,20 @@ class StandbyPolicyTest {
     void rules_hold_under_random_faults() {
         assertThat(simulate(Long.getLong("nightjar.seed", 1), PastFault.NONE))
                 .contains("BOOTSTRAPPING", "FOLLOWING", "HALTED", "PROMOTED", "PROMOTED by force", "DETACHED");
+    }
+
+    /** These sequences occur for fewer than one seed in a hundred thousand. */
+    @ParameterizedTest(name = "{1}")
+    @CsvSource({
+        "44942964, the watch ends while the fence is checked",
+        "45014890, the source is restored while the watch waits after a comparison",
+        "700238161, a fence arrives after the poll that found none and before the connection breaks",
+        "800325454, the backlog grows while a poll hangs"
+    })
+    void stale_evidence_is_not_used(long seed, String sequence) {
+        assertThatCode(new StandbySimulation(seed, PastFault.NONE)::run)
+                .as(sequence)
+                .doesNotThrowAnyException();
     }
 
     @Test

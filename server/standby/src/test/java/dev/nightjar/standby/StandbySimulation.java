@@ -171,6 +171,8 @@ final class StandbySimulation {
 
     private boolean isExact() {
         return leader.policy.isStreaming()
+                && leader.watch != null
+                && leader.watch.end == null // a watch that broke during a download is noticed only after it
                 && revision == source.revision
                 && compactedRevision == source.compactedRevision
                 && logged.getPasswordRevision() == authRevision
@@ -355,7 +357,10 @@ final class StandbySimulation {
         } else if (isReadOnly() && status.getState() == State.PROMOTED) {
             check(!status.getFenced() || !otherStandbyWrites, "two standbys have taken over");
             check(status.getFenced() || (status.getForced() && silentAtLastAttempt), "forced while the source lives");
-            check(status.getForced() || status.getPromotedRevision() == revision, "promoted at another revision");
+            // If the fence is removed while the promotion is being logged, further changes can arrive first.
+            long surplus = revision - status.getPromotedRevision();
+            boolean unfenced = !source.fences.contains(next.getLastFence());
+            check(status.getForced() || surplus == 0 || (surplus > 0 && unfenced), "promoted at another revision");
         } else if (state() == State.PROMOTED && status.getState() == State.DETACHED) {
             check(silentAtLastAttempt, "detached while the source lives");
         }
@@ -545,8 +550,8 @@ final class StandbySimulation {
             if (!alive) {
                 return lost();
             }
-            boolean answers =
-                    source.nodes.stream().anyMatch(node -> node.link == Link.WORKS || node.link == Link.REJECTS);
+            boolean answers = source.nodes.stream()
+                    .anyMatch(node -> isKnown(node) && (node.link == Link.WORKS || node.link == Link.REJECTS));
             logins += answers ? 1 : 0;
             excusedLogins += answers && isReadOnly() && logged.getLastFence() != 0 ? 1 : 0; // it looks for its fence
             check(logins - excusedLogins <= 20 + now / (isReadOnly() ? 10_000 : 4000), "too many logins");
