@@ -25,6 +25,7 @@ import dev.nightjar.integration.driver.ServerUnderTest;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import io.grpc.StatusRuntimeException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -52,6 +53,12 @@ class StandbyRoundsTest {
 
     /** All peer traffic passes through this JVM, whose stalls on a busy machine would cause endless elections. */
     private static final String ELECTION_TIMEOUT = "--election-timeout=3000";
+
+    /**
+     * Most faults cause a snapshot, and the standby's delay before the next one doubles up to ten minutes. More seeds
+     * therefore test more than more rounds.
+     */
+    private static final Duration CATCH_UP_TIMEOUT = TIMEOUT.plusMinutes(10);
 
     private enum Fault {
         KILL_SOURCE_LEADER,
@@ -139,6 +146,7 @@ class StandbyRoundsTest {
             awaitWrites();
         }
         writers.forEach(writer -> compactedRevision = Math.max(compactedRevision, writer.compactedRevision()));
+        awaitCopy(sourceRevision());
         for (ApiClient api : apis(standby)) {
             awaitFollowing(api);
             awaitEqualHashes(source.api(0), api);
@@ -174,8 +182,14 @@ class StandbyRoundsTest {
     /** Waits until the standby has copied revisions that were made after a fault, while that lasts. */
     private void failOver(Runnable fault) {
         fault.run();
-        long revision = awaitWrites();
-        eventually(() -> assertThat(newestRevision(standby)).isGreaterThanOrEqualTo(revision));
+        awaitCopy(awaitWrites());
+    }
+
+    private void awaitCopy(long revision) {
+        Await.until(
+                "revision " + revision + " of the standby",
+                CATCH_UP_TIMEOUT,
+                () -> newestRevision(standby) >= revision);
     }
 
     private void compactPastStandby() {
@@ -193,7 +207,7 @@ class StandbyRoundsTest {
         ServerUnderTest leader = standby.server(standby.leader());
         double before = snapshots();
         compactPastStandby();
-        Await.until("a new snapshot", TIMEOUT, () -> snapshots() > before);
+        Await.until("a new snapshot", CATCH_UP_TIMEOUT, () -> snapshots() > before);
         leader.kill();
     }
 
