@@ -179,7 +179,8 @@ public final class CallAccount extends Reservation {
     /** Returns whether a response that has already been built, and so cannot wait, may be sent. */
     public boolean admits(long bytes) {
         return isReserved(bytes)
-                || required(bytes) <= available(bytes <= SMALL_BYTES ? Priority.UNRESERVED : Priority.LARGE);
+                || pool.required(resource, use, bytes)
+                        <= available(bytes <= SMALL_BYTES ? Priority.UNRESERVED : Priority.LARGE);
     }
 
     /** Releases the reservation for a response, if any. */
@@ -268,19 +269,13 @@ public final class CallAccount extends Reservation {
         return Math.min(available(Priority.OPTIONAL), MAX_READ_AHEAD_BYTES - pool.held(account.slot, resource, use));
     }
 
-    /** Caps a request at what is left for a client when another one has its whole share of large messages. */
-    private long required(long bytes) {
-        return Math.min(bytes, pool.responseLimit(resource) / 4);
-    }
-
     private boolean fitsOrWait(long bytes, Priority priority) {
         Need current = waitingFor;
-        long required = required(bytes);
-        if (required <= available(priority)) {
+        if (pool.required(resource, use, bytes) <= available(priority)) {
             return true;
         }
         if (!closed && (current == null || priority.compareTo(current.priority()) < 0)) {
-            pool.enqueue(this, new Need(account.client, resource, use, priority), required, this::wake);
+            pool.enqueue(this, new Need(account.client, resource, use, priority), bytes, this::wake);
         }
         return false;
     }

@@ -305,6 +305,14 @@ public final class ResourcePool {
         return policy.responseLimit(usage(resource));
     }
 
+    /**
+     * Returns how much must be available before an amount is granted. A response needs at most what is left for a client
+     * when another one has its whole share of large messages, which changes while the response waits.
+     */
+    long required(Resource resource, Use use, long amount) {
+        return use == Use.RESPONSES ? Math.min(amount, responseLimit(resource) / 4) : amount;
+    }
+
     /** Returns what counts against a client's fair share. New connections have one share together. */
     long held(int slot, Resource resource, Use use) {
         return use == Use.NEW_CONNECTIONS
@@ -383,7 +391,7 @@ public final class ResourcePool {
             while (!queue.waits.isEmpty()) {
                 var next = queue.newestNext ? queue.waits.lastEntry() : queue.waits.firstEntry();
                 queue.newestNext = !queue.newestNext;
-                available -= next.getValue().amount;
+                available -= required(need, next.getValue());
                 if (available < 0 && !alone) {
                     break;
                 }
@@ -396,6 +404,10 @@ public final class ResourcePool {
 
     private long available(ConnectionAccount account, Need need) {
         return available(account, need.resource, need.use, need.priority);
+    }
+
+    private long required(Need need, Wait wait) {
+        return required(need.resource, need.use, wait.amount);
     }
 
     @GuardedBy("this")
@@ -446,13 +458,19 @@ public final class ResourcePool {
         List<Evictor.Demand> demands = new ArrayList<>();
         queues.forEach((need, queue) -> {
             if (!need.priority.isPatient() || nowNanos - queue.servedNanos >= PATIENCE_NANOS) {
-                long wanted =
-                        queue.waits.values().stream().mapToLong(Wait::amount).sum();
+                long wanted = queue.waits.values().stream()
+                        .mapToLong(wait -> required(need, wait))
+                        .sum();
+                // Only the ends of a queue are woken, so one of them must fit however small the waiters between are.
+                long next = Math.min(
+                        required(need, queue.waits.firstEntry().getValue()),
+                        required(need, queue.waits.lastEntry().getValue()));
+                long target = Math.max(next, toFree(need, wanted));
                 queue.waits.entrySet().stream()
                         .map(entry -> {
                             ConnectionAccount account = entry.getKey().account;
-                            long amount = entry.getValue().amount;
-                            long missing = Math.max(amount, toFree(need, wanted)) - available(account, need);
+                            long amount = required(need, entry.getValue());
+                            long missing = Math.max(amount, target) - available(account, need);
                             return new Evictor.Demand(need, account, amount, missing);
                         })
                         .min(Comparator.comparingLong(Evictor.Demand::connectionFootprint))

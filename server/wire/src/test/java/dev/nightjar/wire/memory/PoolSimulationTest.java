@@ -101,6 +101,29 @@ class PoolSimulationTest {
     }
 
     @Test
+    void large_response_is_served_although_the_limit_shrinks_while_it_waits() {
+        simulate(() -> {
+            client("a", PROMPT).servedWithin(30_000).connect(0, c -> {
+                server.at(1000, () -> repeat(6, 10, _ -> c.call(0, server.limitBytes)));
+                server.at(1400, () -> fillWithState(Resource.OFF_HEAP, server.between(70, 95)));
+            });
+        });
+    }
+
+    @Test
+    void small_request_between_two_large_ones_does_not_prevent_an_eviction() {
+        simulate(() -> {
+            int percent = server.limitBytes / 100;
+            client("a", STALLED_SENDER).connect(0, c -> c.call(20 * percent, 0));
+            client("a", PROMPT).servedWithin(30_000).connect(2000, c -> {
+                c.call(30 * percent, 0);
+                c.call(2 * SMALL, 0);
+                c.call(30 * percent, 0);
+            });
+        });
+    }
+
+    @Test
     void burst_of_connections_to_a_full_server_completes_its_handshakes() {
         simulate(() -> {
             fillWithState(Resource.HEAP, server.between(95, 100));
