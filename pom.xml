@@ -30,6 +30,7 @@
     <module>server/gateway</module>
     <module>server/console</module>
     <module>server/config</module>
+    <module>server/peer</module>
     <module>server/node</module>
     <module>server/services</module>
     <module>server/member</module>
@@ -238,6 +239,18 @@
         <groupId>dev.nightjar</groupId>
         <artifactId>nightjar-config</artifactId>
         <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-peer</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-peer</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+        <scope>test</scope>
       </dependency>
       <dependency>
         <groupId>dev.nightjar</groupId>

@@ -116,6 +116,10 @@
                     <shadedPattern>${nightjar.relocated}.config.</shadedPattern>
                   </relocation>
                   <relocation>
+                    <pattern>dev.nightjar.peer.</pattern>
+                    <shadedPattern>${nightjar.relocated}.peer.</shadedPattern>
+                  </relocation>
+                  <relocation>
                     <pattern>dev.nightjar.node.</pattern>
                     <shadedPattern>${nightjar.relocated}.node.</shadedPattern>
                   </relocation>

@@ -109,6 +109,7 @@
                 <exclude>dev.nightjar:nightjar-standby</exclude>
                 <exclude>dev.nightjar:nightjar-gateway</exclude>
                 <exclude>dev.nightjar:nightjar-config</exclude>
+                <exclude>dev.nightjar:nightjar-peer</exclude>
                 <exclude>dev.nightjar:nightjar-node</exclude>
                 <exclude>dev.nightjar:nightjar-services</exclude>
                 <exclude>dev.nightjar:nightjar-member</exclude>

@@ -97,5 +97,10 @@
       <artifactId>nightjar-node</artifactId>
       <type>test-jar</type>
     </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-peer</artifactId>
+      <type>test-jar</type>
+    </dependency>
   </dependencies>
 </project>

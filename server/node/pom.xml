@@ -12,7 +12,7 @@
 
   <artifactId>nightjar-node</artifactId>
   <name>Nightjar node</name>
-  <description>Connects the Raft log with the state machine: proposals, reads, membership, peers and the data directory.</description>
+  <description>Connects the Raft log with the state machine: proposals, reads, membership and the data directory.</description>
 
   <properties>
     <!-- The slow tests mostly wait for elections and timeouts. -->
@@ -27,6 +27,10 @@
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-consensus</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-peer</artifactId>
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>

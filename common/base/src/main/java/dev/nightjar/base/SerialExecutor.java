@@ -48,6 +48,11 @@ public class SerialExecutor implements Executor {
      */
     @Override
     public final void execute(Runnable task) {
+        execute(task, delegate);
+    }
+
+    /** Like {@link #execute(Runnable)}, but if no task is running or queued, {@code runner} replaces the delegate. */
+    public final void execute(Runnable task, Executor runner) {
         synchronized (tasks) {
             if (tasks.size() >= maxQueuedTasks) {
                 throw new RejectedExecutionException("more than " + maxQueuedTasks + " tasks are queued");
@@ -58,12 +63,12 @@ public class SerialExecutor implements Executor {
             }
             running = true;
         }
-        scheduleDrain();
+        scheduleDrain(runner);
     }
 
-    private void scheduleDrain() {
+    private void scheduleDrain(Executor runner) {
         try {
-            delegate.execute(this::drain);
+            runner.execute(this::drain);
         } catch (RuntimeException | Error e) {
             Supervisor.reportIfError(e);
             synchronized (tasks) {

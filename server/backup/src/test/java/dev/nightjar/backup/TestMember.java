@@ -224,7 +224,7 @@ final class TestMember implements AutoCloseable {
         ByteBuffer bytes =
                 ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.encodedSize(caller, body));
         long nonce = ThreadLocalRandom.current().nextLong() | 1;
-        CommandCodec.writeTimedEntryHeader(bytes, new CommandCodec.EntryOrigin(1, nonce), 1);
+        CommandCodec.writeEntryHeader(bytes, new CommandCodec.EntryOrigin(1, nonce), 1);
         CommandCodec.writeCommand(bytes, type, caller, body);
         long millis = clock.addAndGet(10);
         LogEntry entry = new LogEntry(term, CommandCodec.withTime(bytes.flip(), millis));

@@ -15,7 +15,7 @@ public final class Version {
      * The version of the peer protocol. Members with different values refuse each other. Raise it for any change of
      * messages, log entries or Raft snapshots that the previous release cannot read or would apply differently.
      */
-    public static final int PEER_PROTOCOL = 3;
+    public static final int PEER_PROTOCOL = 4;
 
     private Version() {}
 }

@@ -29,6 +29,11 @@ public interface Consensus extends AutoCloseable {
      */
     CompletableFuture<Long> readBarrier(Duration timeout);
 
+    /** Returns whether a {@link #readBarrier} would pass at once, as it usually does on a sole voter. */
+    default boolean needsNoBarrier() {
+        return false;
+    }
+
     /**
      * Performs a read barrier that waits for no disk. The future completes once a quorum has confirmed that no later
      * leader was elected before the call. Its value is true if this member has also applied all entries that were

@@ -8,6 +8,7 @@ import dev.nightjar.base.SerialExecutor;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 
@@ -58,9 +59,17 @@ public interface Transport extends AutoCloseable {
         var _ = send(target, Channel.LOG, request, STALL_TIMEOUT);
     }
 
-    /** Returns an executor that runs short tasks one at a time, preferably on the thread that receives messages. */
+    /** Returns an executor that runs short tasks one at a time, preferably on the thread of {@link Channel#CONTROL}. */
     default Executor eventLoop() {
         return new SerialExecutor(Runnable::run);
+    }
+
+    /**
+     * Returns the thread that sends and receives the messages of {@link Channel#LOG}, if there is one. Its tasks may wait for
+     * JRaft's locks, and so for the disk, because no heartbeat, vote or read barrier depends on it.
+     */
+    default Optional<Executor> replicationLoop() {
+        return Optional.empty();
     }
 
     /** Stops delivery. {@link Receiver#receive} is not running and is not called again once this method returns. */

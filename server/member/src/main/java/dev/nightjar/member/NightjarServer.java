@@ -16,7 +16,7 @@ import dev.nightjar.member.metrics.Metrics;
 import dev.nightjar.member.trace.Tracing;
 import dev.nightjar.node.Node;
 import dev.nightjar.node.NodeHealth;
-import dev.nightjar.node.peer.PeerConnections;
+import dev.nightjar.peer.PeerConnections;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.services.audit.AuditFile;
 import dev.nightjar.services.audit.AuditLog;

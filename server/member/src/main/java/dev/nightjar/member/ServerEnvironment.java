@@ -6,7 +6,7 @@ package dev.nightjar.member;
 
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.node.datadir.MemberDisk;
-import dev.nightjar.node.peer.PeerNetwork;
+import dev.nightjar.peer.PeerNetwork;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.RawHandler;
 import java.time.InstantSource;

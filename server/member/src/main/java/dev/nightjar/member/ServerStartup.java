@@ -69,10 +69,10 @@ import dev.nightjar.node.integrity.HashExchange;
 import dev.nightjar.node.integrity.Scrubber;
 import dev.nightjar.node.integrity.VersionMonitor;
 import dev.nightjar.node.maintenance.CompactionSettings;
-import dev.nightjar.node.peer.PeerConnections;
-import dev.nightjar.node.peer.PeerNetwork;
 import dev.nightjar.node.standby.StandbyHost;
 import dev.nightjar.node.standby.StandbyRouter;
+import dev.nightjar.peer.PeerConnections;
+import dev.nightjar.peer.PeerNetwork;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.services.audit.AuditFile;
 import dev.nightjar.services.audit.AuditLog;
@@ -94,6 +94,7 @@ import dev.nightjar.wire.memory.Resource;
 import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.server.WireServer;
 import dev.nightjar.wire.server.WireServer.ListenException;
+import io.netty.channel.EventLoop;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -184,11 +185,13 @@ final class ServerStartup {
         // Start the node and connect it to its peers.
         EventLoops loops = environment.loops().get();
         rollback.push(loops::close);
-        EventLoops peerLoop = loops.newDedicatedLoop("nightjar-peer-loop");
+        EventLoops controlLoop = loops.newDedicatedLoop("nightjar-control-loop");
+        EventLoop replicationLoop =
+                loops.newDedicatedLoop("nightjar-replication-loop").all().getFirst();
         PeerAddressBook addresses =
                 new PeerAddressBook(bootstrap.members(), config.peer().advertiseUrls());
         PeerConnections connections = PeerListener.newConnections(
-                config, bootstrap.identity(), environment.clock(), addresses, peerLoop, metrics);
+                config, bootstrap.identity(), environment.clock(), addresses, controlLoop, replicationLoop, metrics);
         rollback.push(connections::close);
         Node node = startNode(start, loops, connections, addresses, tokens);
         BackupCoordinator backup = newBackup(node, start.restored());
@@ -196,7 +199,7 @@ final class ServerStartup {
         StandbyRouter standbyRouter = routeStandby(node, standby);
         ResourcePool peerPool = config.budget().newPeerPool();
         limitDescriptors(node.pool, peerPool);
-        PeerListener peers = servePeers(node, peerLoop, connections, peerPool);
+        PeerListener peers = servePeers(node, controlLoop, connections, peerPool);
 
         // Serve metrics and health checks while waiting for a quorum.
         bindMetrics(node);
@@ -619,14 +622,9 @@ final class ServerStartup {
             throws StartupException, ConfigException, ListenException {
         MemberId self = node.raft.identity().memberId();
         Consumer<Throwable> stop = node.stopped()::complete;
-        // Both register their request handlers on construction, which must precede the first peer request.
-        var versions = new VersionMonitor(
-                node.raft,
-                node.state.registries,
-                node.replication.queries,
-                node.replication.writes,
-                stop,
-                Version.ETCD);
+        var versions =
+                new VersionMonitor(node.raft, node.state.registries, node.replication.writes, stop, Version.ETCD);
+        // It registers its request handlers on construction, which must precede the first peer request.
         var hashes = new HashExchange(
                 self,
                 node.state.store,

@@ -88,7 +88,7 @@ final class PeerListenerTest {
             int port = server.peerUrls().getFirst().port();
             List<Socket> garbageConnections = garbageConnections(port);
             assertThatThrownBy(() -> put(port)).hasMessageContaining("UNIMPLEMENTED");
-            assertThat(request(client, port, "/nightjar.Peer/Log", 10)).isEqualTo(404);
+            assertThat(request(client, port, "/raft/nightjar/log", 10)).isEqualTo(404);
             assertThat(request(client, port, "/v3/kv/put", 10)).isEqualTo(404);
             assertThat(request(client, port, "/members", 0)).isEqualTo(200);
             put(server.clientUrls().getFirst().port());

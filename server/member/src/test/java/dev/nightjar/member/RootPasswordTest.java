@@ -9,7 +9,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.config.ServerConfig;
-import dev.nightjar.node.testing.LogCapture;
 import dev.nightjar.proto.authpb.UserAddOptions;
 import dev.nightjar.proto.etcdserverpb.AlarmRequest;
 import dev.nightjar.proto.etcdserverpb.AlarmType;
@@ -21,6 +20,7 @@ import dev.nightjar.proto.etcdserverpb.AuthUserChangePasswordRequest;
 import dev.nightjar.proto.etcdserverpb.AuthUserGrantRoleRequest;
 import dev.nightjar.proto.etcdserverpb.AuthenticateRequest;
 import dev.nightjar.proto.etcdserverpb.MaintenanceGrpc;
+import dev.nightjar.wire.testing.LogCapture;
 import io.grpc.Channel;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;

@@ -12,11 +12,11 @@ import dev.nightjar.config.ServerConfig;
 import dev.nightjar.member.metrics.Metrics;
 import dev.nightjar.member.tls.Certificates;
 import dev.nightjar.member.tls.TlsEndpoint;
-import dev.nightjar.node.peer.PeerChannel;
-import dev.nightjar.node.testing.LogCapture;
+import dev.nightjar.peer.PeerChannel;
 import dev.nightjar.proto.etcdserverpb.KVGrpc;
 import dev.nightjar.proto.etcdserverpb.PutRequest;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
+import dev.nightjar.wire.testing.LogCapture;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
 import io.netty.pkitesting.X509Bundle;
@@ -181,8 +181,7 @@ final class SecureClusterTest {
                 .isEqualTo(200);
         List<String> paths = new ArrayList<>(List.of("/version", "/members", "/nowhere"));
         for (PeerChannel channel : PeerChannel.values()) {
-            paths.add("/nightjar.Peer/" + channel.name().charAt(0)
-                    + channel.name().substring(1).toLowerCase(Locale.ROOT));
+            paths.add("/raft/nightjar/" + channel.name().toLowerCase(Locale.ROOT));
         }
         X509Bundle wrongAddress = Certificates.of(authority, "10.0.0.5");
         for (String path : paths) {

@@ -8,7 +8,7 @@ import dev.nightjar.consensus.Activity;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.node.peer.PeerQueries;
+import dev.nightjar.peer.PeerQueries;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;

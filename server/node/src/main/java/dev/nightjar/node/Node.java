@@ -14,7 +14,7 @@ import dev.nightjar.node.datadir.Identity;
 import dev.nightjar.node.datadir.MemberDisk;
 import dev.nightjar.node.datadir.NodeFiles;
 import dev.nightjar.node.datadir.UnusableFilesException;
-import dev.nightjar.node.peer.PeerNetwork;
+import dev.nightjar.peer.PeerNetwork;
 import dev.nightjar.state.ApiError;
 import dev.nightjar.wire.memory.ResourcePool;
 import io.netty.channel.EventLoop;

@@ -6,7 +6,7 @@ package dev.nightjar.node;
 
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.node.peer.PeerQueries;
+import dev.nightjar.peer.PeerQueries;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Comparator;

@@ -5,9 +5,9 @@
 package dev.nightjar.node;
 
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.node.peer.PeerChannel;
-import dev.nightjar.node.peer.PeerException;
-import dev.nightjar.node.peer.PeerNetwork;
+import dev.nightjar.peer.PeerChannel;
+import dev.nightjar.peer.PeerException;
+import dev.nightjar.peer.PeerNetwork;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.EnumMap;

@@ -5,7 +5,7 @@
 package dev.nightjar.testkit;
 
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.node.peer.PeerChannel;
+import dev.nightjar.peer.PeerChannel;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Map;

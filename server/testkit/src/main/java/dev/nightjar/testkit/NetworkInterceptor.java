@@ -5,11 +5,12 @@
 package dev.nightjar.testkit;
 
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.node.peer.PeerChannel;
-import dev.nightjar.node.peer.PeerException;
-import dev.nightjar.node.peer.PeerNetwork;
+import dev.nightjar.peer.PeerChannel;
+import dev.nightjar.peer.PeerException;
+import dev.nightjar.peer.PeerNetwork;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -99,6 +100,11 @@ final class NetworkInterceptor {
         @Override
         public Executor eventLoop() {
             return real.eventLoop();
+        }
+
+        @Override
+        public Optional<Executor> replicationLoop() {
+            return real.replicationLoop();
         }
 
         @Override

@@ -7,8 +7,8 @@ package dev.nightjar.testkit;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.node.peer.PeerChannel;
-import dev.nightjar.node.peer.PeerNetwork;
+import dev.nightjar.peer.PeerChannel;
+import dev.nightjar.peer.PeerNetwork;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;

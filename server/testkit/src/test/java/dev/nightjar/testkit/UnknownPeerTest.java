@@ -8,33 +8,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.config.Version;
 import dev.nightjar.member.StartupException;
-import dev.nightjar.node.peer.PeerChannel;
+import dev.nightjar.peer.PeerChannel;
 import dev.nightjar.proto.etcdserverpb.AuthGrpc;
 import dev.nightjar.proto.etcdserverpb.AuthRoleAddRequest;
 import dev.nightjar.proto.etcdserverpb.LeaseGrantRequest;
 import dev.nightjar.proto.etcdserverpb.LeaseGrpc;
 import dev.nightjar.proto.etcdserverpb.ResponseHeader;
 import dev.nightjar.testkit.ClusterSettings.MemberPorts;
-import io.grpc.CallOptions;
-import io.grpc.ClientInterceptors;
-import io.grpc.ManagedChannel;
-import io.grpc.Metadata;
-import io.grpc.MethodDescriptor;
-import io.grpc.Status;
-import io.grpc.StatusException;
-import io.grpc.netty.NettyChannelBuilder;
-import io.grpc.stub.ClientCalls;
-import io.grpc.stub.MetadataUtils;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.UncheckedIOException;
+import java.net.Socket;
 import java.net.URI;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -47,22 +35,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("full")
 final class UnknownPeerTest {
     private static final long OUTSIDER = 0xbad;
-
-    private static final MethodDescriptor.Marshaller<byte[]> BYTES = new MethodDescriptor.Marshaller<>() {
-        @Override
-        public InputStream stream(byte[] value) {
-            return new ByteArrayInputStream(value);
-        }
-
-        @Override
-        public byte[] parse(InputStream stream) {
-            try {
-                return stream.readAllBytes();
-            } catch (IOException e) {
-                throw new UncheckedIOException(e);
-            }
-        }
-    };
 
     /** What distinguishes a cluster from a first member that was wiped. */
     enum Content {
@@ -99,7 +71,9 @@ final class UnknownPeerTest {
                 for (PeerChannel channel : PeerChannel.values()) {
                     assertThat(openStream(member, ids, channel, hello))
                             .as("%s", channel)
-                            .isEqualTo(Status.Code.FAILED_PRECONDITION);
+                            .startsWith("HTTP/1.1 412 ")
+                            .contains("nightjar-hello: ")
+                            .containsPattern("handshake is missing|does not know|belongs to a different history");
                 }
             }
             client.put("key", "value");
@@ -195,45 +169,24 @@ final class UnknownPeerTest {
         return hello.putInt(0).put((byte) 1).array();
     }
 
-    /** Opens and closes a stream as the outsider, and returns its status. */
-    private static Status.Code openStream(LocalMember target, ResponseHeader ids, PeerChannel channel, byte[] hello)
-            throws InterruptedException {
-        Metadata headers = new Metadata();
-        Map.of(
-                        "nightjar-protocol",
-                        Integer.toString(Version.PEER_PROTOCOL),
-                        "nightjar-cluster",
-                        Long.toHexString(ids.getClusterId()),
-                        "nightjar-to",
-                        Long.toHexString(ids.getMemberId()),
-                        "nightjar-from",
-                        Long.toHexString(OUTSIDER),
-                        "nightjar-hello",
-                        Base64.getEncoder().encodeToString(hello))
-                .forEach((name, value) -> headers.put(Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER), value));
-        var method = MethodDescriptor.newBuilder(BYTES, BYTES)
-                .setType(MethodDescriptor.MethodType.BIDI_STREAMING)
-                .setFullMethodName("nightjar.Peer/" + channel.name().charAt(0)
-                        + channel.name().substring(1).toLowerCase(Locale.ROOT))
-                .build();
-        ManagedChannel connection = NettyChannelBuilder.forTarget(
-                        URI.create(target.peerUrl()).getAuthority())
-                .usePlaintext()
-                .build();
-        try {
-            var call = ClientCalls.blockingBidiStreamingCall(
-                    ClientInterceptors.intercept(connection, MetadataUtils.newAttachHeadersInterceptor(headers)),
-                    method,
-                    CallOptions.DEFAULT);
-            assertThat(call.read()).as("the member's hello").isNotEmpty();
-            call.halfClose();
-            assertThat(call.read()).isNull();
-            return Status.Code.OK;
-        } catch (StatusException e) {
-            assertThat(e).hasMessageFindingMatch("handshake is missing|does not know|belongs to a different history");
-            return e.getStatus().getCode();
-        } finally {
-            connection.shutdownNow();
+    /** Tries to open a stream as the outsider, and returns the rejection. */
+    private static String openStream(LocalMember target, ResponseHeader ids, PeerChannel channel, byte[] hello)
+            throws IOException {
+        String request = String.join(
+                "\r\n",
+                "GET /raft/nightjar/" + channel.name().toLowerCase(Locale.ROOT) + " HTTP/1.1",
+                "Host: localhost",
+                "Upgrade: nightjar-peer",
+                "nightjar-protocol: " + Version.PEER_PROTOCOL,
+                "nightjar-cluster: " + Long.toHexString(ids.getClusterId()),
+                "nightjar-to: " + Long.toHexString(ids.getMemberId()),
+                "nightjar-from: " + Long.toHexString(OUTSIDER),
+                "nightjar-hello: " + Base64.getEncoder().encodeToString(hello),
+                "\r\n");
+        URI url = URI.create(target.peerUrl());
+        try (Socket socket = new Socket(url.getHost(), url.getPort())) {
+            socket.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
+            return new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         }
     }
 }

@@ -88,13 +88,6 @@ public interface RawCall extends CallConnection {
      */
     void setAutoRead(boolean enabled);
 
-    /**
-     * Raises the flow-control window of this call and its connection, for a trusted client that streams bulk data over
-     * a high-latency link. The server buffers up to this much while delivery is paused. Has no effect on other
-     * transports than HTTP/2.
-     */
-    default void expandWindow(int bytes) {}
-
     /** Receives the events of a call on its event loop. */
     interface Listener {
         /** Ignores all events; for a call that its handler finishes immediately. */

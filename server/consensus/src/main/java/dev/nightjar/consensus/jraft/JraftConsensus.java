@@ -10,11 +10,11 @@ import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.core.State;
 import com.alipay.sofa.jraft.entity.EnumOutter.ErrorType;
-import com.alipay.sofa.jraft.entity.Task;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.error.RaftException;
 import com.alipay.sofa.jraft.rpc.RpcRequests;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.nightjar.base.SerialExecutor;
 import dev.nightjar.base.Supervisor;
 import dev.nightjar.base.TaskRunner;
 import dev.nightjar.base.ThreadTracker;
@@ -49,8 +49,10 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
@@ -80,6 +82,10 @@ public final class JraftConsensus implements Consensus {
     /** Runs short tasks that may block on JRaft's locks. Never rejects a task. */
     private final TaskRunner executor;
 
+    /** Runs the steps of replication that need not wait for the disk, one at a time. Never rejects a task. */
+    private final Executor replicationLoop;
+
+    private final ProposalAppender appender;
     private final JraftStateMachine stateMachine;
     private final JraftNode node;
     private final JraftOptions options;
@@ -94,10 +100,7 @@ public final class JraftConsensus implements Consensus {
     private final Eligibility eligibility;
     private final List<Activity> activities;
 
-    /**
-     * Read-locked while a proposal is passed to JRaft, because {@code Node.apply} throws once {@link #close} has shut
-     * the node down.
-     */
+    /** Read-locked while a proposal enters its window, so that {@link #close} waits for all of them. */
     private final ReadWriteLock closeLock = new ReentrantReadWriteLock();
 
     /** Shared by concurrent callers, so that a stalled disk blocks only one thread. */
@@ -179,6 +182,8 @@ public final class JraftConsensus implements Consensus {
         this.vote = vote;
         this.threads = threads;
         executor = new TaskRunner(threads, "nightjar-raft");
+        replicationLoop =
+                transport.replicationLoop().map(this::withFallback).orElseGet(() -> new SerialExecutor(executor));
         Limits limits = config.limits();
         window = new ProposalWindow(limits.proposalsInFlight(), limits.proposalBytesInFlight());
         urgentWindow = new ProposalWindow(Limits.MAX_URGENT_PROPOSALS_IN_FLIGHT, limits.proposalBytesInFlight());
@@ -195,10 +200,13 @@ public final class JraftConsensus implements Consensus {
                 () -> delegate.lastApplied().index(),
                 vote);
 
-        var guard = new AppliedStateGuard(delegate::lastApplied, vote::getTerm, this::onConflict);
+        appender = new ProposalAppender(node, replicationLoop, this::fail);
+        var guard = new AppliedStateGuard(delegate::lastApplied, vote::getTerm, this::fail);
         sender = new RequestSender(
                 config,
                 transport,
+                replicationLoop,
+                this::notifyFollowers,
                 eligibility::canSend,
                 executor::isClosed,
                 () -> membership().members().learners(),
@@ -206,6 +214,7 @@ public final class JraftConsensus implements Consensus {
         receiver = new RequestReceiver(
                 config,
                 executor,
+                replicationLoop,
                 this::nodeAppliedIndex,
                 stateMachine::committedIndex,
                 eligibility::canReceive,
@@ -238,6 +247,17 @@ public final class JraftConsensus implements Consensus {
         options.setServiceFactory(new JraftOptions.StorageFactory(logStorage, vote, snapshots));
         options.setFsm(stateMachine);
         activities = List.of(logStorage.activity(), vote.activity(), stateMachine.activity());
+    }
+
+    /** A transport's event loop may stop before the node, whose proposals must still complete. */
+    private Executor withFallback(Executor loop) {
+        return task -> {
+            try {
+                loop.execute(task);
+            } catch (RejectedExecutionException e) {
+                executor.execute(task);
+            }
+        };
     }
 
     private void startNode() throws IOException {
@@ -306,7 +326,7 @@ public final class JraftConsensus implements Consensus {
             if (permit == null) {
                 return ProposalFailure.OVERLOADED;
             }
-            node.apply(new Task(command, permit, term));
+            appender.append(command, term, permit);
             return null;
         } finally {
             closeLock.readLock().unlock();
@@ -354,7 +374,8 @@ public final class JraftConsensus implements Consensus {
      * A sole voter cannot be deposed, and acknowledges a write only after applying it. So it need not wait for its commit
      * index, unless it has sent that to a learner or a former voter, which may be faster.
      */
-    private boolean needsNoBarrier() {
+    @Override
+    public boolean needsNoBarrier() {
         ReadIndex.State state = readState();
         return state.committedInTerm()
                 && state.oldVoters().isEmpty()
@@ -500,8 +521,8 @@ public final class JraftConsensus implements Consensus {
     }
 
     /**
-     * Sends the commit index to the followers, if this member leads and the index has advanced. Called for each batch that
-     * is applied, because a message for each acknowledgement would split the followers' batches.
+     * Sends the commit index to the followers, if this member leads and the index has advanced. Called after each
+     * batch of acknowledgements, and by the apply thread for a commit that the leader's own sync has completed.
      */
     private void notifyFollowers() {
         if (node.isLeading()) {
@@ -510,7 +531,7 @@ public final class JraftConsensus implements Consensus {
         }
     }
 
-    private void onConflict(Throwable cause) {
+    private void fail(Throwable cause) {
         stateMachine.recordFailure(cause);
         executor.execute(() -> stopNode(cause)); // the caller may hold JRaft's lock
     }

@@ -74,8 +74,6 @@ final class JraftOptions extends NodeOptions implements PeerRpcFactory.Options {
         RaftOptions raft = sender.raftOptions();
         raft.setSync(config.fsync());
         raft.setMaxAppendBufferSize(MAX_GROUP_COMMIT_BYTES);
-        // JRaft never splits a batch, so with the default a group commit could exceed its limit by 32 large entries.
-        raft.setApplyBatch(1);
         raft.setMaxBodySize(MAX_APPEND_BYTES);
         raft.setMaxLogsInMemoryBytes(MAX_LOG_MEMORY_BYTES);
         raft.setDisruptorBufferSize(RING_BUFFER_SIZE);

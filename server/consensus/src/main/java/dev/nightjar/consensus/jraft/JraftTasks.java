@@ -31,6 +31,9 @@ public final class JraftTasks {
     /** Bound while a node is initialized and while its timers fire. */
     static final ScopedValue<Owner> OWNER = ScopedValue.newInstance();
 
+    /** If bound, runs the tasks that JRaft forks, instead of the member's workers. */
+    static final ScopedValue<Executor> FORK_TO = ScopedValue.newInstance();
+
     /** The fallback for the rare task whose member is unknown. */
     private static final Executor NEW_THREAD = task -> new ThreadTracker().start("nightjar-raft-callback", task);
 
@@ -52,9 +55,9 @@ public final class JraftTasks {
         return (OWNER.isBound() ? OWNER.get().threads() : new ThreadTracker()).factory(prefix);
     }
 
-    /** Runs a task on another thread. */
+    /** Runs a task outside the caller's stack, which may hold locks. */
     public static Future<?> fork(String group, Runnable task) {
-        return submit(GROUPS.getOrDefault(group, NEW_THREAD), task);
+        return submit(FORK_TO.isBound() ? FORK_TO.get() : GROUPS.getOrDefault(group, NEW_THREAD), task);
     }
 
     /** Runs a task on another thread of the member in scope. */

@@ -46,7 +46,7 @@ public final class ClusterNoiseFilter extends Filter<ILoggingEvent> {
                 && switch (phase) {
                     case STARTING -> isElection(event) || isPeerNotUp(event);
                     case RUNNING -> false;
-                    case STOPPING -> isElection(event) || event.getLoggerName().startsWith("dev.nightjar.node.peer.");
+                    case STOPPING -> isElection(event) || event.getLoggerName().startsWith("dev.nightjar.peer.");
                 };
         return noise ? FilterReply.DENY : FilterReply.NEUTRAL;
     }

@@ -18,14 +18,14 @@ class ClusterNoiseFilterTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-    STARTING | dev.nightjar.node.peer.A | prober detected unhealthy status | Connection refused | DENY
-    STARTING | dev.nightjar.node.peer.A | prober detected unhealthy status | bad certificate    | NEUTRAL
+    STARTING | dev.nightjar.peer.A | prober detected unhealthy status | Connection refused | DENY
+    STARTING | dev.nightjar.peer.A | prober detected unhealthy status | bad certificate    | NEUTRAL
     STARTING | dev.nightjar.node.A | rejected unknown peer            | ''                 | DENY
     STARTING | com.alipay.sofa.jraft.A    | PreVote failed                   | ''                 | DENY
     STARTING | dev.nightjar.state.A        | truncated a torn write           | ''                 | NEUTRAL
-    RUNNING  | dev.nightjar.node.peer.A | prober detected unhealthy status | Connection refused | NEUTRAL
+    RUNNING  | dev.nightjar.peer.A | prober detected unhealthy status | Connection refused | NEUTRAL
     RUNNING  | com.alipay.sofa.jraft.A    | PreVote failed                   | ''                 | NEUTRAL
-    STOPPING | dev.nightjar.node.peer.A | peer became inactive             | received GOAWAY    | DENY
+    STOPPING | dev.nightjar.peer.A | peer became inactive             | received GOAWAY    | DENY
     STOPPING | dev.nightjar.state.A        | cannot write the index snapshot  | ''                 | NEUTRAL
     """)
     void only_expected_warnings_are_dropped(

@@ -32,7 +32,7 @@ import dev.nightjar.node.datadir.MemberInitializer;
 import dev.nightjar.node.datadir.Outdated;
 import dev.nightjar.node.datadir.UnusableFilesException;
 import dev.nightjar.node.datadir.Volume;
-import dev.nightjar.node.peer.PeerConnections;
+import dev.nightjar.peer.PeerConnections;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;

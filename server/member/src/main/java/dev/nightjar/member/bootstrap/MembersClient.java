@@ -156,7 +156,7 @@ record MembersClient(ServerConfig.Peer peer) {
 
     TlsEndpoint tls() throws BootstrapException {
         try {
-            return TlsEndpoint.openForPeerHttp(peer.outbound());
+            return TlsEndpoint.openForPeers(peer.outbound());
         } catch (TlsFilesException e) {
             throw new BootstrapException(String.valueOf(e.getMessage()), e);
         }
@@ -215,8 +215,7 @@ record MembersClient(ServerConfig.Peer peer) {
                 .filter(member -> replicaIds.contains(Long.toHexString(member.getID())))
                 .toList();
         String release = response.headers().get(PeerHandler.NIGHTJAR_VERSION, "");
-        // Release 0.3.0 does not send the header.
-        int protocol = response.headers().getInt(PeerHandler.PEER_PROTOCOL, release.equals("0.3.0") ? 1 : 0);
+        int protocol = response.headers().getInt(PeerHandler.PEER_PROTOCOL, 0);
         return new Cluster(Long.parseUnsignedLong(id, 16), members, replicas, release, protocol);
     }
 }

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.member.http;
 
+import dev.nightjar.base.LogRateLimiter;
 import dev.nightjar.config.ServerConfig;
-import dev.nightjar.node.logging.LogRateLimiter;
 import dev.nightjar.wire.HttpExchange;
 import dev.nightjar.wire.HttpHandler;
 import io.netty.util.NetUtil;

@@ -33,7 +33,7 @@ final class ListenerTls {
      */
     static TlsEndpoint forPeerConnections(ServerConfig.PeerClient config) {
         try {
-            return TlsEndpoint.openForPeerRpc(config);
+            return TlsEndpoint.openForPeers(config);
         } catch (TlsFilesException e) {
             throw new IllegalStateException(e.getMessage(), e);
         }

@@ -13,13 +13,14 @@ import dev.nightjar.member.metrics.Metrics;
 import dev.nightjar.member.metrics.PeerMetrics;
 import dev.nightjar.member.tls.TlsEndpoint;
 import dev.nightjar.node.datadir.Identity;
-import dev.nightjar.node.peer.AddressBook;
-import dev.nightjar.node.peer.PeerConnections;
+import dev.nightjar.peer.AddressBook;
+import dev.nightjar.peer.PeerConnections;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.server.WireServer;
 import dev.nightjar.wire.server.WireServer.ListenException;
+import io.netty.channel.EventLoop;
 import io.netty.handler.ssl.SslContext;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -51,6 +52,7 @@ public final class PeerListener implements AutoCloseable {
             InstantSource clock,
             AddressBook addresses,
             EventLoops loops,
+            EventLoop replicationLoop,
             Metrics metrics) {
         return new PeerConnections(
                 identity.clusterId(),
@@ -58,6 +60,7 @@ public final class PeerListener implements AutoCloseable {
                 clock,
                 addresses,
                 loops,
+                replicationLoop,
                 new PeerConnections.Limits(
                         config.peer().outbound().readTimeout(),
                         config.budget().peerStreamBytes(),
@@ -70,7 +73,7 @@ public final class PeerListener implements AutoCloseable {
     /**
      * Binds the peer URLs. On failure no socket is left open.
      *
-     * @param methods adds the gRPC methods
+     * @param methods adds the handler of peer connections
      */
     public static PeerListener open(
             ServerConfig config,

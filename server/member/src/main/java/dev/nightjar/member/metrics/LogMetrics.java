@@ -4,9 +4,9 @@
  */
 package dev.nightjar.member.metrics;
 
+import dev.nightjar.base.LogRateLimiter;
 import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.node.logging.LogRateLimiter;
 import java.time.Duration;
 import java.util.concurrent.atomic.LongAdder;
 import org.slf4j.Logger;

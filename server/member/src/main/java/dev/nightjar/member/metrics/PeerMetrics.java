@@ -5,8 +5,8 @@
 package dev.nightjar.member.metrics;
 
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.node.peer.AddressBook;
-import dev.nightjar.node.peer.PeerObserver;
+import dev.nightjar.peer.AddressBook;
+import dev.nightjar.peer.PeerObserver;
 import io.prometheus.metrics.core.datapoints.CounterDataPoint;
 import io.prometheus.metrics.core.datapoints.DistributionDataPoint;
 import java.util.Set;

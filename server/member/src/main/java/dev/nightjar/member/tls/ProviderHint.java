@@ -4,7 +4,7 @@
  */
 package dev.nightjar.member.tls;
 
-import dev.nightjar.node.logging.LogRateLimiter;
+import dev.nightjar.base.LogRateLimiter;
 import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

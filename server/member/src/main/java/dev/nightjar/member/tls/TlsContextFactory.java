@@ -12,6 +12,7 @@ import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.WireTls;
 import io.netty.handler.codec.http2.Http2SecurityUtil;
 import io.netty.handler.ssl.ApplicationProtocolConfig;
+import io.netty.handler.ssl.ApplicationProtocolNames;
 import io.netty.handler.ssl.ClientAuth;
 import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.OpenSsl;
@@ -135,9 +136,8 @@ final class TlsContextFactory {
      * self-signed and not verified.
      *
      * @param serverName the name that the peer's certificate must match; empty for the host being connected to
-     * @param protocol the application protocol to offer
      */
-    TlsContext clientContext(String serverName, String protocol) throws TlsFilesException {
+    TlsContext clientContext(String serverName) throws TlsFilesException {
         SslContextBuilder builder = SslContextBuilder.forClient();
         KeyMaterial keyMaterial = config.hasFiles() ? keyMaterial(config.certFile(), config.keyFile()) : null;
         if (keyMaterial != null) {
@@ -148,7 +148,7 @@ final class TlsContextFactory {
         } else {
             builder.trustManager(new CertificateTrustManager(config.verification(), serverName, clock));
         }
-        ApplicationProtocolConfig alpn = WireTls.alpn(protocol);
+        ApplicationProtocolConfig alpn = WireTls.alpn(ApplicationProtocolNames.HTTP_1_1);
         // A peer that was migrated from etcd keeps the P-521 certificate that etcd generated.
         SslContext boringSsl = config.autoTls() ? null : boringSsl(builder, keyMaterial, alpn);
         return new TlsContext(boringSsl != null ? boringSsl : build(builder.sslProvider(SslProvider.JDK), alpn), null);

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.member.tls;
 
+import dev.nightjar.base.LogRateLimiter;
 import dev.nightjar.base.tls.AlternativeNames;
 import dev.nightjar.base.tls.CertificateRejectedException;
 import dev.nightjar.base.tls.TlsFilesException;
@@ -11,9 +12,7 @@ import dev.nightjar.config.ServerConfig;
 import dev.nightjar.config.TlsConfig;
 import dev.nightjar.member.dns.ReverseResolver;
 import dev.nightjar.member.tls.TlsContextFactory.TlsContext;
-import dev.nightjar.node.logging.LogRateLimiter;
 import dev.nightjar.wire.WireTls;
-import io.netty.handler.ssl.ApplicationProtocolNames;
 import io.netty.handler.ssl.DelegatingSslContext;
 import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.NotSslRecordException;
@@ -112,25 +111,12 @@ public final class TlsEndpoint implements WireTls {
     }
 
     /**
-     * Creates the endpoint for outgoing HTTP/2 connections to peers.
+     * Creates the endpoint for outgoing connections to peers.
      *
      * @throws TlsFilesException if the files are missing or invalid
      */
-    public static TlsEndpoint openForPeerRpc(ServerConfig.PeerClient settings) throws TlsFilesException {
-        return openForPeer(settings, ApplicationProtocolNames.HTTP_2);
-    }
-
-    /**
-     * Creates the endpoint for outgoing HTTP/1.1 requests to peers.
-     *
-     * @throws TlsFilesException if the files are missing or invalid
-     */
-    public static TlsEndpoint openForPeerHttp(ServerConfig.PeerClient settings) throws TlsFilesException {
-        return openForPeer(settings, ApplicationProtocolNames.HTTP_1_1);
-    }
-
-    private static TlsEndpoint openForPeer(ServerConfig.PeerClient settings, String protocol) throws TlsFilesException {
-        ContextLoader loader = factory -> factory.clientContext(settings.serverName(), protocol);
+    public static TlsEndpoint openForPeers(ServerConfig.PeerClient settings) throws TlsFilesException {
+        ContextLoader loader = factory -> factory.clientContext(settings.serverName());
         return new TlsEndpoint(settings.tls(), loader, Side.PEER, InstantSource.system());
     }
 

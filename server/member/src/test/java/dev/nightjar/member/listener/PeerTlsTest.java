@@ -11,11 +11,11 @@ import dev.nightjar.config.ServerConfig;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.member.tls.Certificates;
 import dev.nightjar.member.tls.TlsEndpoint;
-import dev.nightjar.node.peer.PeerChannel;
-import dev.nightjar.node.peer.PeerException;
-import dev.nightjar.node.peer.TestPeers;
-import dev.nightjar.node.peer.TestPeers.Peer;
-import dev.nightjar.node.testing.LogCapture;
+import dev.nightjar.peer.PeerChannel;
+import dev.nightjar.peer.PeerException;
+import dev.nightjar.peer.TestPeers;
+import dev.nightjar.peer.TestPeers.Peer;
+import dev.nightjar.wire.testing.LogCapture;
 import dev.nightjar.wire.testing.Polling;
 import io.netty.handler.ssl.OpenSslContext;
 import io.netty.pkitesting.CertificateBuilder;
@@ -86,7 +86,7 @@ class PeerTlsTest {
                 TestPeers.CLUSTER,
                 new MemberId(members),
                 port,
-                TlsEndpoint.openForPeerRpc(config.peer().outbound())::clientContext);
+                TlsEndpoint.openForPeers(config.peer().outbound())::clientContext);
         peer.network().serve(PeerChannel.LOG, (from, request) -> CompletableFuture.completedFuture(request));
         return peer;
     }
@@ -182,7 +182,7 @@ class PeerTlsTest {
                         TestPeers.CLUSTER,
                         new MemberId(3),
                         null,
-                        TlsEndpoint.openForPeerRpc(new ServerConfig.PeerClient(
+                        TlsEndpoint.openForPeers(new ServerConfig.PeerClient(
                                 links.tls(), "cluster.invalid", links.readTimeout()))::clientContext);
         assertReachable(three, 1);
         assertThat(one.network().isLocalMemberRemoved()).isFalse();
@@ -253,7 +253,7 @@ class PeerTlsTest {
         ServerConfig.Peer config = ServerConfig.of(flags).peer();
         assertThat(TlsEndpoint.open(config.tls(), TlsEndpoint.Side.PEER).context())
                 .isInstanceOf(OpenSslContext.class);
-        assertThat(TlsEndpoint.openForPeerRpc(config.outbound()).context()).isInstanceOf(OpenSslContext.class);
+        assertThat(TlsEndpoint.openForPeers(config.outbound()).context()).isInstanceOf(OpenSslContext.class);
 
         var _ = start(flags);
         assertReachable(start(flags), 1);

@@ -6,7 +6,7 @@ package dev.nightjar.member.metrics;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.node.testing.LogCapture;
+import dev.nightjar.wire.testing.LogCapture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;

@@ -6,11 +6,11 @@ package dev.nightjar.member.metrics;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.node.testing.LogCapture;
 import dev.nightjar.watch.model.WatcherState;
 import dev.nightjar.watch.stats.ClientInfo;
 import dev.nightjar.watch.stats.WatchStats.StalledStream;
 import dev.nightjar.watch.stats.WatchStats.StreamInfo;
+import dev.nightjar.wire.testing.LogCapture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;

@@ -14,11 +14,11 @@ import dev.nightjar.base.tls.Pem;
 import dev.nightjar.base.tls.TlsFilesException;
 import dev.nightjar.config.ServerConfig;
 import dev.nightjar.config.TlsConfig;
-import dev.nightjar.node.testing.LogCapture;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.outbound.SimpleHttpClient;
 import dev.nightjar.wire.server.WireServer;
 import dev.nightjar.wire.server.WireServer.Encryption;
+import dev.nightjar.wire.testing.LogCapture;
 import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.OpenSslContext;
 import io.netty.handler.ssl.SslContext;
@@ -363,7 +363,7 @@ final class TlsEndpointTest {
     }
 
     private SslContext dialer() throws Exception {
-        return TlsEndpoint.openForPeerHttp(ServerConfig.of(flags).peer().outbound())
+        return TlsEndpoint.openForPeers(ServerConfig.of(flags).peer().outbound())
                 .clientContext();
     }
 
@@ -504,7 +504,7 @@ final class TlsEndpointTest {
         flags.put("tls-max-version", version);
         ServerConfig config = ServerConfig.of(flags);
         serve(config.peer().tls());
-        SslContext tls = TlsEndpoint.openForPeerHttp(config.peer().outbound()).clientContext();
+        SslContext tls = TlsEndpoint.openForPeers(config.peer().outbound()).clientContext();
         SimpleHttpClient client = new SimpleHttpClient(loops, Runnable::run, 1024);
         for (int i = 0; i < 4; i++) {
             assertThat(client.get(address(), tls, "/").get().body()).isEqualTo("server");
@@ -577,7 +577,7 @@ final class TlsEndpointTest {
         SimpleHttpClient client = new SimpleHttpClient(loops, Runnable::run, 1024);
         for (String version : List.of("TLS1.2", "TLS1.3")) {
             flags.put("tls-max-version", version);
-            SslContext tls = TlsEndpoint.openForPeerHttp(
+            SslContext tls = TlsEndpoint.openForPeers(
                             ServerConfig.of(flags).peer().outbound())
                     .clientContext();
             assertThat(client.get(address(), tls, "/").get().body()).isEqualTo("server");

@@ -6,7 +6,7 @@ package dev.nightjar.member.trace;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.node.testing.LogCapture;
+import dev.nightjar.wire.testing.LogCapture;
 import io.opentelemetry.sdk.common.CompletableResultCode;
 import io.opentelemetry.sdk.trace.data.SpanData;
 import io.opentelemetry.sdk.trace.export.SpanExporter;

@@ -6,9 +6,9 @@ package dev.nightjar.node.admission;
 
 import dev.nightjar.base.Supervisor;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.node.peer.PeerQueries;
 import dev.nightjar.node.proposal.PendingWrite;
 import dev.nightjar.node.proposal.ReadBarrier;
+import dev.nightjar.peer.PeerQueries;
 import dev.nightjar.proto.etcdserverpb.AlarmMember;
 import dev.nightjar.proto.etcdserverpb.AlarmRequest;
 import dev.nightjar.proto.etcdserverpb.AlarmType;

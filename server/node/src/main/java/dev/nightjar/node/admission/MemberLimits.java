@@ -7,7 +7,7 @@ package dev.nightjar.node.admission;
 import dev.nightjar.config.ResourceBudget;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Membership;
-import dev.nightjar.node.peer.PeerQueries;
+import dev.nightjar.peer.PeerQueries;
 import dev.nightjar.wire.memory.Resource;
 import dev.nightjar.wire.memory.ResourcePool;
 import java.nio.ByteBuffer;

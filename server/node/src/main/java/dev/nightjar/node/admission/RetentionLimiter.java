@@ -4,8 +4,8 @@
  */
 package dev.nightjar.node.admission;
 
+import dev.nightjar.base.LogRateLimiter;
 import dev.nightjar.mvcc.Retention;
-import dev.nightjar.node.logging.LogRateLimiter;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;

@@ -6,13 +6,13 @@ package dev.nightjar.node.admission;
 
 import static dev.nightjar.node.admission.StateUsage.RESERVE_DIVISOR;
 
+import dev.nightjar.base.LogRateLimiter;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.mvcc.RangeQuery;
 import dev.nightjar.mvcc.ReadEstimate;
 import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.mvcc.index.KeyIndex;
 import dev.nightjar.node.admission.MemberLimits.Limits;
-import dev.nightjar.node.logging.LogRateLimiter;
 import dev.nightjar.node.proposal.PendingWrite;
 import dev.nightjar.state.ApiError;
 import dev.nightjar.state.apply.Registries;

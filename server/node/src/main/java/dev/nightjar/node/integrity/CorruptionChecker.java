@@ -11,7 +11,7 @@ import dev.nightjar.node.NodeThreads;
 import dev.nightjar.node.RaftStatus;
 import dev.nightjar.node.WritePath;
 import dev.nightjar.node.integrity.HashExchange.Comparison;
-import dev.nightjar.node.peer.PeerQueries.Topic;
+import dev.nightjar.peer.PeerQueries.Topic;
 import dev.nightjar.proto.etcdserverpb.AlarmMember;
 import dev.nightjar.proto.etcdserverpb.AlarmRequest;
 import dev.nightjar.proto.etcdserverpb.AlarmType;

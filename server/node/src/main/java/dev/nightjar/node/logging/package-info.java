@@ -3,8 +3,7 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 /**
- * Helpers for structured logging: {@link dev.nightjar.node.logging.LogRateLimiter} rate-limits repeated messages, and
- * {@link dev.nightjar.node.logging.JsonValues} renders field values as JSON. The logging backend is configured by the
+ * {@link dev.nightjar.node.logging.JsonValues} renders the values of log fields as JSON. The backend is configured by the
  * launcher, not here.
  */
 @org.jspecify.annotations.NullMarked

@@ -12,10 +12,10 @@ import dev.nightjar.consensus.Membership;
 import dev.nightjar.consensus.Membership.Members;
 import dev.nightjar.consensus.Membership.MembershipException;
 import dev.nightjar.consensus.Membership.MembershipFailure;
-import dev.nightjar.node.peer.PeerNetwork;
-import dev.nightjar.node.peer.PeerQueries;
 import dev.nightjar.node.proposal.PendingWrite;
 import dev.nightjar.node.proposal.Proposer;
+import dev.nightjar.peer.PeerNetwork;
+import dev.nightjar.peer.PeerQueries;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.proto.etcdserverpb.MemberListResponse;
 import dev.nightjar.state.ApiError;
@@ -509,9 +509,6 @@ public final class MembershipReconciler {
     record VoterChange(MemberId member, Action action, boolean repeated) {
         private static final int BYTES = Long.BYTES + 2;
 
-        /** Stands for {@link ApiError#LEARNER_TOO_SMALL}, whose name a member of version 0.3.0 cannot decode. */
-        private static final ApiError TOO_SMALL = ApiError.NO_MEMORY_FOR_KEYS;
-
         /** The numbers are part of the wire protocol; they start at 0 and follow declaration order. */
         enum Action {
             REMOVE(0),
@@ -556,10 +553,7 @@ public final class MembershipReconciler {
                             .addAllMembers(changed.members())
                             .build()
                             .toByteArray();
-                case Result.Failed(ApiError error) ->
-                    (error == ApiError.LEARNER_TOO_SMALL ? TOO_SMALL : error)
-                            .name()
-                            .getBytes(StandardCharsets.US_ASCII);
+                case Result.Failed(ApiError error) -> error.name().getBytes(StandardCharsets.US_ASCII);
                 default -> throw new IllegalArgumentException("not the result of a membership change: " + result);
             };
             return ByteBuffer.allocate(1 + body.length)
@@ -572,7 +566,7 @@ public final class MembershipReconciler {
             if (response.get() == 0) {
                 ApiError error = ApiError.valueOf(
                         StandardCharsets.US_ASCII.decode(response).toString());
-                return new Result.Failed(error == TOO_SMALL ? ApiError.LEARNER_TOO_SMALL : error);
+                return new Result.Failed(error);
             }
             try {
                 return new Result.MembersChanged(

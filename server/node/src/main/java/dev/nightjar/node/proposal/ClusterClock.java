@@ -4,10 +4,10 @@
  */
 package dev.nightjar.node.proposal;
 
+import dev.nightjar.base.LogRateLimiter;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.mvcc.RevisionTimes;
-import dev.nightjar.node.logging.LogRateLimiter;
-import dev.nightjar.node.peer.PeerNetwork;
+import dev.nightjar.peer.PeerNetwork;
 import dev.nightjar.proto.etcdserverpb.Member;
 import java.time.Duration;
 import java.time.InstantSource;

@@ -7,7 +7,7 @@ package dev.nightjar.node.proposal;
 import dev.nightjar.consensus.Consensus;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Transport;
-import dev.nightjar.node.peer.PeerQueries;
+import dev.nightjar.peer.PeerQueries;
 import dev.nightjar.state.lease.Lessor;
 import io.netty.channel.EventLoop;
 import java.nio.ByteBuffer;

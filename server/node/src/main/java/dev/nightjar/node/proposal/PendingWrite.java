@@ -181,7 +181,7 @@ public abstract class PendingWrite {
             bytes += write.encodedBytes();
         }
         ByteBuffer entry = ByteBuffer.allocate(bytes);
-        CommandCodec.writeTimedEntryHeader(entry, origin, writes.size());
+        CommandCodec.writeEntryHeader(entry, origin, writes.size());
         for (PendingWrite write : writes) {
             CommandCodec.writeCommand(entry, write.type, write.caller, write.body);
         }

@@ -5,10 +5,10 @@
 package dev.nightjar.node.proposal;
 
 import dev.nightjar.consensus.Consensus;
-import dev.nightjar.node.peer.PeerChannel;
-import dev.nightjar.node.peer.PeerNetwork;
 import dev.nightjar.node.proposal.LeaderAppender.LeaderProposal;
 import dev.nightjar.node.proposal.ProposalBatch.ProposalClass;
+import dev.nightjar.peer.PeerChannel;
+import dev.nightjar.peer.PeerNetwork;
 import dev.nightjar.state.ApiError;
 import dev.nightjar.state.lease.Lessor;
 import java.time.Duration;

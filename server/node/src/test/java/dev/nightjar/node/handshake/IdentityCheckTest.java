@@ -4,7 +4,7 @@
  */
 package dev.nightjar.node.handshake;
 
-import static dev.nightjar.node.peer.PeerChannel.CONTROL;
+import static dev.nightjar.peer.PeerChannel.CONTROL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -13,9 +13,9 @@ import dev.nightjar.consensus.StateMachine.Applied;
 import dev.nightjar.fs.FileSystem;
 import dev.nightjar.fs.ForwardingFileSystem;
 import dev.nightjar.mvcc.MvccStore;
-import dev.nightjar.node.peer.PeerChannel;
-import dev.nightjar.node.peer.PeerException;
 import dev.nightjar.node.testing.TestStore;
+import dev.nightjar.peer.PeerChannel;
+import dev.nightjar.peer.PeerException;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.state.cluster.MemberRegistry;
 import java.io.IOException;

@@ -12,7 +12,7 @@ import dev.nightjar.mvcc.KvHash;
 import dev.nightjar.node.Node;
 import dev.nightjar.node.ThreeNodeCluster;
 import dev.nightjar.node.integrity.HashExchange.Comparison;
-import dev.nightjar.node.peer.PeerQueries.Topic;
+import dev.nightjar.peer.PeerQueries.Topic;
 import dev.nightjar.proto.etcdserverpb.CompactionRequest;
 import dev.nightjar.proto.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.proto.etcdserverpb.PutRequest;

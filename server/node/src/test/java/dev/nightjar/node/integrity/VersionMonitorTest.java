@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Simulates a cluster of mixed versions by letting the members report versions that do not exist. */
+/** Simulates upgrades by letting the members run versions that do not exist. */
 @Timeout(120)
 class VersionMonitorTest {
     @TempDir
@@ -34,19 +34,11 @@ class VersionMonitorTest {
         monitors.put(
                 member,
                 new VersionMonitor(
-                        node.raft,
-                        node.state.registries,
-                        node.replication.queries,
-                        node.replication.writes,
-                        node.stopped()::complete,
-                        version));
+                        node.raft, node.state.registries, node.replication.writes, node.stopped()::complete, version));
     }
 
-    /** Runs one check on every member and waits for the leader's queries to finish. */
     private void checkAll() {
-        for (VersionMonitor monitor : monitors.values()) {
-            boolean _ = monitor.check().handle((_, failure) -> failure == null).join();
-        }
+        monitors.values().forEach(VersionMonitor::check);
     }
 
     private static ClusterVersion version(ThreeNodeCluster cluster, MemberId member) {
@@ -75,23 +67,17 @@ class VersionMonitorTest {
     }
 
     @Test
-    void upgrade_and_downgrade_complete_with_the_last_member() throws Exception {
+    void upgrade_and_downgrade_complete_once_the_members_run_the_version() throws Exception {
         try (ThreeNodeCluster cluster = new ThreeNodeCluster(directory)) {
             MemberId last = ThreeNodeCluster.ALL.getLast();
             ThreeNodeCluster.ALL.forEach(member -> runVersion(cluster, member, "3.8.1"));
-            runVersion(cluster, last, "3.7.3");
-            checkAll();
-            assertThat(version(cluster, last).withPatch()).isEqualTo("3.7.0");
-            runVersion(cluster, last, "3.9.0");
             awaitVersion(cluster, "3.8");
 
             downgrade(cluster.node(last), "3.7");
             awaitVersion(cluster, "3.7");
-            ThreeNodeCluster.ALL.forEach(member -> runVersion(cluster, member, "3.7.4"));
-            runVersion(cluster, last, "3.8.0");
             checkAll();
             assertThat(version(cluster, last).isDowngrading()).isTrue();
-            runVersion(cluster, last, "3.7.3");
+            ThreeNodeCluster.ALL.forEach(member -> runVersion(cluster, member, "3.7.4"));
             ThreeNodeCluster.await(() -> {
                 checkAll();
                 return ThreeNodeCluster.ALL.stream()

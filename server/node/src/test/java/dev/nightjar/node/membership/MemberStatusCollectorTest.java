@@ -10,7 +10,7 @@ import dev.nightjar.base.TaskRunner;
 import dev.nightjar.base.ThreadTracker;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.node.LoopbackNetwork;
-import dev.nightjar.node.peer.PeerQueries;
+import dev.nightjar.peer.PeerQueries;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.proto.v1.MemberStatus;
 import java.util.List;

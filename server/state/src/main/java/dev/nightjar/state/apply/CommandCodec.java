@@ -40,9 +40,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Numbers are big-endian. Member and number are the {@link EntryOrigin}. {@link CommandType} describes the bodies.
  *
- * <p>The leader sets the time, in milliseconds since the Unix epoch. Format 2 has neither time nor authors. It is used
- * for the entry of {@code --force-new-cluster}, and by release 0.3.0 until it has applied an entry with a time. Format
- * 3, also of that release, differs from 4 only in that it does not start the history digest: all members must start the
+ * <p>The leader sets the time, in milliseconds since the Unix epoch. The entry of {@code --force-new-cluster} has
+ * time 0. Formats 2 and 3 are only read from existing logs. Format 2 has neither time nor authors.
+ * Format 3 differs from 4 only in that it does not start the history digest: all members must start the
  * digest at the same entry, regardless of how much of the log they had applied before their upgrade.
  */
 public final class CommandCodec {
@@ -65,26 +65,13 @@ public final class CommandCodec {
 
     private CommandCodec() {}
 
-    /** Writes the header of an entry without a time, whose callers must have no origin. */
+    /** Writes the header of an entry, whose time is 0 until {@link #withTime}. */
     public static void writeEntryHeader(ByteBuffer out, EntryOrigin origin, int commandCount) {
-        out.put(FORMAT_WITHOUT_TIME)
-                .putLong(origin.member())
-                .putLong(origin.number())
-                .putInt(commandCount);
-    }
-
-    /** Writes the header of an entry that has a field for its time. */
-    public static void writeTimedEntryHeader(ByteBuffer out, EntryOrigin origin, int commandCount) {
         out.put(FORMAT)
                 .putLong(origin.member())
                 .putLong(origin.number())
                 .putInt(commandCount)
                 .putLong(0);
-    }
-
-    /** Returns whether an entry has a field for its time. */
-    public static boolean hasTime(ByteBuffer entry) {
-        return entry.get(entry.position()) >= FORMAT_WITHOUT_DIGEST;
     }
 
     static boolean startsDigest(ByteBuffer entry) {
@@ -93,22 +80,12 @@ public final class CommandCodec {
 
     /** Returns the time of an entry, or 0 if it has none. */
     static long timeOf(ByteBuffer entry) {
-        return hasTime(entry) ? entry.getLong(entry.position() + TIME_OFFSET) : 0;
+        return entry.get(entry.position()) < FORMAT_WITHOUT_DIGEST ? 0 : entry.getLong(entry.position() + TIME_OFFSET);
     }
 
-    /** Sets the time of an entry: in place if it has the field, and otherwise in a copy. */
+    /** Sets the time of an entry of the current format, and returns the entry. */
     public static ByteBuffer withTime(ByteBuffer entry, long millis) {
-        long valid = Math.clamp(millis, 1, Stamp.MAX_MILLIS);
-        int start = entry.position();
-        if (hasTime(entry)) {
-            return entry.putLong(start + TIME_OFFSET, valid);
-        }
-        return ByteBuffer.allocate(entry.remaining() + Long.BYTES)
-                .put(entry.slice(start, TIME_OFFSET))
-                .putLong(valid)
-                .put(entry.slice(start + TIME_OFFSET, entry.remaining() - TIME_OFFSET))
-                .put(0, FORMAT)
-                .flip();
+        return entry.putLong(entry.position() + TIME_OFFSET, Math.clamp(millis, 1, Stamp.MAX_MILLIS));
     }
 
     /** Returns the origin of an entry without changing its position. */
@@ -228,11 +205,11 @@ public final class CommandCodec {
         ByteBuffer in = entry.duplicate();
         try {
             int count = readEntryHeader(in);
+            if (entry.get(entry.position()) != FORMAT) {
+                throw new IllegalStateException("an entry of an earlier format cannot be proposed");
+            }
             for (int i = 0; i < count; i++) {
                 Command command = readCommand(in);
-                if (command.caller.origin().isKnown() && !hasTime(entry)) {
-                    throw new IllegalStateException("an entry without a time has an author");
-                }
                 try {
                     var _ = decode(command.type, command.body);
                 } catch (IOException | RuntimeException e) {

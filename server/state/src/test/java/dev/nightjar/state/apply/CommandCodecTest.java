@@ -79,33 +79,28 @@ class CommandCodecTest {
         invalid_command_is_rejected(type, new byte[] {(byte) 0xff});
     }
 
-    private static ByteBuffer entryWithAuthor(boolean timed) {
+    private static ByteBuffer entryWithAuthor() {
         Caller caller = new Caller("root", 3, Author.lease(7));
         ByteBuffer entry = ByteBuffer.allocate(
                 CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.encodedSize(caller, PUT.toByteArray()));
-        if (timed) {
-            CommandCodec.writeTimedEntryHeader(entry, EntryOrigin.NONE, 1);
-        } else {
-            CommandCodec.writeEntryHeader(entry, EntryOrigin.NONE, 1);
-        }
+        CommandCodec.writeEntryHeader(entry, EntryOrigin.NONE, 1);
         CommandCodec.writeCommand(entry, CommandType.PUT, caller, PUT.toByteArray());
         return entry.flip();
     }
 
     @Test
-    void author_must_be_well_formed_and_in_an_entry_with_a_time() {
-        ByteBuffer entry = entryWithAuthor(true);
+    void author_must_be_well_formed() {
+        ByteBuffer entry = entryWithAuthor();
         CommandCodec.check(entry);
 
         entry.put(entry.limit() - PUT.getSerializedSize() - Integer.BYTES - Long.BYTES - 1, (byte) 3);
         assertThatThrownBy(() -> CommandCodec.check(entry))
                 .isInstanceOf(IllegalStateException.class)
                 .hasMessageContaining("malformed author");
-        assertThatThrownBy(() -> CommandCodec.check(entryWithAuthor(false))).hasMessageContaining("without a time");
     }
 
     @Test
-    void leader_gives_an_entry_of_either_format_a_time_that_can_be_stored() {
+    void leader_gives_an_entry_a_time_that_can_be_stored() {
         ByteBuffer converted = CommandCodec.withTime(entry(CommandType.PUT, PUT.toByteArray()), -5);
         CommandCodec.check(converted);
 
@@ -113,6 +108,21 @@ class CommandCodecTest {
         assertThat(CommandCodec.originOf(converted)).isEqualTo(new EntryOrigin(2, 1));
         assertThat(CommandCodec.timeOf(CommandCodec.withTime(converted, Long.MAX_VALUE)))
                 .isEqualTo(Stamp.MAX_MILLIS);
+    }
+
+    @Test
+    void entry_of_format_2_is_read_from_the_log_but_cannot_be_proposed() {
+        byte[] body = PUT.toByteArray();
+        ByteBuffer entry =
+                ByteBuffer.allocate(100).put((byte) 2).putLong(2).putLong(1).putInt(1);
+        CommandCodec.writeCommand(entry, CommandType.PUT, Caller.ANONYMOUS, body);
+        entry.flip();
+
+        assertThatThrownBy(() -> CommandCodec.check(entry)).hasMessageContaining("earlier format");
+        assertThat(CommandCodec.timeOf(entry)).isZero();
+        assertThat(CommandCodec.originOf(entry)).isEqualTo(new EntryOrigin(2, 1));
+        assertThat(CommandCodec.readEntryHeader(entry)).isEqualTo(1);
+        assertThat(CommandCodec.readCommand(entry).body()).isEqualTo(body);
     }
 
     static Stream<Arguments> invalidCommands() {

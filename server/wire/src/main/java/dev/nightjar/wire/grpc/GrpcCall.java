@@ -224,11 +224,6 @@ final class GrpcCall extends AbstractCall
         }
     }
 
-    @Override
-    public void expandWindow(int bytes) {
-        stream.expandWindow(bytes);
-    }
-
     private boolean isPaused() {
         return !autoRead || awaitingMemory || deferred != null;
     }

@@ -6,6 +6,7 @@ package dev.nightjar.wire.http1;
 
 import dev.nightjar.base.Supervisor;
 import dev.nightjar.wire.HttpCall;
+import dev.nightjar.wire.UpgradeHandler;
 import dev.nightjar.wire.memory.ConnectionAccount;
 import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.transport.AbstractHttpExchange;
@@ -41,6 +42,7 @@ import io.netty.handler.ssl.SslCloseCompletionEvent;
 import io.netty.util.AsciiString;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Map;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -87,7 +89,7 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
     /** Whether the client has half-closed or closed the connection; its last messages may still be queued. */
     private boolean inputShutdown;
 
-    /** A WebSocket upgrade request, which is served once it has been read completely. */
+    /** An upgrade request, which is served once it has been read completely. */
     private @Nullable HttpRequest pendingUpgrade;
 
     /** A request that arrived before the current response was complete. */
@@ -210,7 +212,7 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
             rejectMalformed(HttpResponseStatus.HTTP_VERSION_NOT_SUPPORTED);
         } else if (!hasValidHost(request)) {
             rejectMalformed(HttpResponseStatus.BAD_REQUEST);
-        } else if (WebSocketCall.isUpgrade(request)) {
+        } else if (WebSocketCall.isUpgrade(request) || upgradeHandler(request) != null) {
             pendingUpgrade = request;
             reader.readWithTimeout();
         } else {
@@ -224,6 +226,11 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
         if (upgrade != null && last) {
             pendingUpgrade = null;
             reader.stopWaiting();
+            UpgradeHandler handler = upgradeHandler(upgrade);
+            if (handler != null) {
+                switchProtocols(upgrade, handler);
+                return;
+            }
             serve(upgrade);
         }
         if (current == null) {
@@ -234,6 +241,31 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
                     tooLong ? "header line too long" : "invalid byte in chunk length"));
         } else {
             current.onContent(content.content(), last);
+        }
+    }
+
+    private @Nullable UpgradeHandler upgradeHandler(HttpRequest request) {
+        return connection.config().upgrades().get(request.headers().get(HttpHeaderNames.UPGRADE, ""));
+    }
+
+    private void switchProtocols(HttpRequest request, UpgradeHandler handler) {
+        connection.account().addCall(-callBytes(request));
+        switch (handler.onUpgrade(request, connection.remoteAddress())) {
+            case UpgradeHandler.Reject(int status, String reason, Map<String, String> headers) ->
+                respondAndClose(
+                        channel,
+                        HttpResponseStatus.valueOf(status),
+                        AbstractHttpExchange.PLAIN_TEXT,
+                        reason.getBytes(StandardCharsets.UTF_8),
+                        headers);
+            case UpgradeHandler.Accept target -> {
+                if (tlsRecords != null) {
+                    tlsRecords.delayCloseWhile(() -> false);
+                }
+                removeDecoders();
+                channel.pipeline().remove(meter);
+                ProtocolSwitch.start(connection, request.headers().get(HttpHeaderNames.UPGRADE), target);
+            }
         }
     }
 
@@ -298,7 +330,8 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
 
     /** Responds with an error and closes, because the start of the next request is unknown. */
     private void rejectMalformed(HttpResponseStatus status) {
-        respondAndClose(channel, status, AbstractHttpExchange.PLAIN_TEXT, AbstractHttpExchange.errorBody(status));
+        respondAndClose(
+                channel, status, AbstractHttpExchange.PLAIN_TEXT, AbstractHttpExchange.errorBody(status), Map.of());
     }
 
     /** Responds with a {@link ResourcePool} error in the format of the JSON gateway, and closes. */
@@ -308,15 +341,18 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
                 channel,
                 HttpResponseStatus.TOO_MANY_REQUESTS,
                 "application/json",
-                json.getBytes(StandardCharsets.US_ASCII));
+                json.getBytes(StandardCharsets.US_ASCII),
+                Map.of());
     }
 
-    private static void respondAndClose(Channel channel, HttpResponseStatus status, String contentType, byte[] body) {
+    private static void respondAndClose(
+            Channel channel, HttpResponseStatus status, String contentType, byte[] body, Map<String, String> headers) {
         var response = new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, status, Unpooled.wrappedBuffer(body));
         response.headers()
                 .set(CONTENT_TYPE, contentType)
                 .setInt(CONTENT_LENGTH, body.length)
                 .set(CONNECTION, HttpHeaderValues.CLOSE);
+        headers.forEach(response.headers()::set);
         channel.writeAndFlush(response).addListener(ChannelFutureListener.CLOSE);
     }
 
@@ -326,6 +362,11 @@ public final class Http1ServerHandler extends SimpleChannelInboundHandler<Object
      */
     private void rejectInput() {
         evict(ResourcePool.TOO_MANY_BYTES);
+        removeDecoders();
+    }
+
+    /** Removes this handler and the codec, and drops the input that they hold. */
+    private void removeDecoders() {
         ChannelPipeline pipeline = channel.pipeline();
         // Remove the last handler first, because a removed handler passes its buffered input to the next one.
         for (Class<? extends ChannelHandler> type :

@@ -19,7 +19,7 @@ import java.util.function.LongConsumer;
  * written in the meantime, or if another ping arrives.
  *
  * <p>BDP pings are recognized by their fixed payloads. Any other ping is acknowledged immediately, because its sender may
- * be measuring the round-trip time, as peers do.
+ * be measuring the round-trip time.
  */
 final class PingAcknowledger {
     static final long MAX_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);

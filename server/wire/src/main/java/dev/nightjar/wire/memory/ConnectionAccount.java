@@ -123,6 +123,11 @@ public final class ConnectionAccount {
         parts().forEach(part -> part.setEvictable(true));
     }
 
+    /** Hands the account to another event loop. It must have no calls, and must not be waiting for memory. */
+    public void moveTo(EventLoop newLoop) {
+        loop = newLoop;
+    }
+
     /** Releases the connection and its calls. What has a reservation of its own is released by its owner. */
     public void close() {
         closed = true;

@@ -55,23 +55,6 @@ final class Connector {
     private @Nullable Throwable firstFailure;
     private boolean resolving;
 
-    /**
-     * @param address may be unresolved
-     * @param rotation selects which of the resolved addresses is tried first
-     * @param fallback tried after the resolved addresses
-     */
-    record Destination(
-            SocketAddress address, int rotation, @Nullable InetAddress fallback) {
-        /** Returns the name that the server's certificate must match. */
-        String host() {
-            return address instanceof InetSocketAddress inet ? inet.getHostString() : "localhost";
-        }
-
-        int port() {
-            return address instanceof InetSocketAddress inet ? inet.getPort() : 0;
-        }
-    }
-
     private Connector(EventLoops loops, EventLoop eventLoop, Resolver resolver, Destination destination) {
         this.loops = loops;
         this.eventLoop = eventLoop;

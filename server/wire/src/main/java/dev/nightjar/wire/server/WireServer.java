@@ -8,6 +8,7 @@ import dev.nightjar.base.Supervisor;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
 import dev.nightjar.wire.RawHandler;
+import dev.nightjar.wire.UpgradeHandler;
 import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.WireObserver;
 import dev.nightjar.wire.WireTls;
@@ -281,6 +282,7 @@ public final class WireServer {
         private final EventLoops loops;
         private final Map<SocketAddress, Encryption> listen = new LinkedHashMap<>();
         private final Map<String, RawHandler> methods = new HashMap<>();
+        private final Map<String, UpgradeHandler> upgrades = new HashMap<>();
         private HttpHandler http = NOT_FOUND;
         private WireLimits limits = WireLimits.defaults();
         private WireObserver observer = new WireObserver() {};
@@ -323,6 +325,12 @@ public final class WireServer {
             if (methods.putIfAbsent(fullMethod, handler) != null) {
                 throw new IllegalArgumentException("method already registered: " + fullMethod);
             }
+            return this;
+        }
+
+        /** Sets the handler for HTTP/1.1 requests whose {@code Upgrade} header is {@code protocol}. */
+        public Builder upgrade(String protocol, UpgradeHandler handler) {
+            upgrades.put(protocol, handler);
             return this;
         }
 
@@ -388,7 +396,7 @@ public final class WireServer {
                 throw new IllegalStateException("a listen address uses TLS, but TLS is not configured");
             }
             var tuned = tuning == null ? PortConfig.Tuning.of(pool.limit(Resource.OFF_HEAP)) : tuning;
-            var config = new PortConfig(http, limits, observer, tuned, tlsPingPolicy);
+            var config = new PortConfig(http, Map.copyOf(upgrades), limits, observer, tuned, tlsPingPolicy);
             var server = new WireServer(loops, config, new GrpcRouter(methods), tls, reusePort, pool);
             try {
                 for (Map.Entry<SocketAddress, Encryption> entry : listen.entrySet()) {

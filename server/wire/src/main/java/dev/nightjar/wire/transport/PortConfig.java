@@ -5,18 +5,26 @@
 package dev.nightjar.wire.transport;
 
 import dev.nightjar.wire.HttpHandler;
+import dev.nightjar.wire.UpgradeHandler;
 import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.WireObserver;
 import java.time.Duration;
+import java.util.Map;
 
 /**
  * The configuration that all connections of a port share.
  *
  * @param http serves the requests that are not gRPC
+ * @param upgrades the handlers of upgrade requests, by protocol
  * @param tlsPingPolicy whether {@link WireLimits#keepaliveMinTime} also applies to TLS connections
  */
 public record PortConfig(
-        HttpHandler http, WireLimits limits, WireObserver observer, Tuning tuning, boolean tlsPingPolicy) {
+        HttpHandler http,
+        Map<String, UpgradeHandler> upgrades,
+        WireLimits limits,
+        WireObserver observer,
+        Tuning tuning,
+        boolean tlsPingPolicy) {
 
     /**
      * Protective limits that have no flag. Tests lower them in order to reach them.

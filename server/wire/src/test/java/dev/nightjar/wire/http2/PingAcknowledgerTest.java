@@ -46,8 +46,8 @@ class PingAcknowledgerTest {
     @BeforeEach
     void connect() throws IOException {
         channel.freezeTime();
-        var config =
-                new PortConfig(exchange -> {}, WireLimits.defaults(), new WireObserver() {}, Tunings.DEFAULTS, true);
+        var config = new PortConfig(
+                exchange -> {}, Map.of(), WireLimits.defaults(), new WireObserver() {}, Tunings.DEFAULTS, true);
         var router = new GrpcRouter(Map.of("test.Echo/Unary", new EchoHandlers()::unary));
         channel.pipeline()
                 .addLast(Http2ServerHandler.create(

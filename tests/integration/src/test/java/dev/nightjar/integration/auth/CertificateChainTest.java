@@ -134,7 +134,7 @@ class CertificateChainTest {
                 ServerConfig.of(Map.of("peer-trusted-ca-file", trusted.toString(), "tls-provider", provider));
         try (EventLoops loops = EventLoops.create(1)) {
             SimpleHttpClient http = new SimpleHttpClient(loops, Runnable::run, 1024);
-            TlsEndpoint tls = TlsEndpoint.openForPeerHttp(config.peer().outbound());
+            TlsEndpoint tls = TlsEndpoint.openForPeers(config.peer().outbound());
             assertClientVerdicts(provider.equals("jdk") ? SERVER_CHAINS : withBoringSsl(SERVER_CHAINS), port -> {
                 var address = InetSocketAddress.createUnresolved("127.0.0.1", port);
                 var ended = http.get(address, tls.clientContext(), "/version").handle((_, _) -> true);

@@ -45,7 +45,7 @@ final class JazzerProcess {
             "dev.nightjar.wire.**",
             "dev.nightjar.gateway.**",
             "dev.nightjar.member.http.**",
-            "dev.nightjar.node.peer.**",
+            "dev.nightjar.peer.**",
             "dev.nightjar.services.**",
             "dev.nightjar.state.apply.**",
             "dev.nightjar.consensus.jraft.**",

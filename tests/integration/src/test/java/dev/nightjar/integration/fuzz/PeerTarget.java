@@ -24,7 +24,7 @@ import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.jraft.rpc.PeerMessages;
 import dev.nightjar.integration.driver.Await;
 import dev.nightjar.mvcc.stamp.Author;
-import dev.nightjar.node.peer.PeerChannel;
+import dev.nightjar.peer.PeerChannel;
 import dev.nightjar.proto.etcdserverpb.AlarmRequest;
 import dev.nightjar.proto.etcdserverpb.AuthUserAddRequest;
 import dev.nightjar.proto.etcdserverpb.CompactionRequest;
@@ -104,7 +104,7 @@ final class PeerTarget implements FuzzTarget {
         COMMAND,
         /** The payload is a forwarded log entry. */
         ENTRY,
-        /** The payload is the content of a call's DATA frames; the selector is the peer channel. */
+        /** The payload is the frames of an upgraded connection; the selector is the peer channel. */
         STREAM,
         /** The payload is the value of the header that carries the sender's peer URLs. */
         URLS,
@@ -128,7 +128,7 @@ final class PeerTarget implements FuzzTarget {
         byte[] put = valid(PutRequest.getDescriptor());
         seeds.add(Input.of(Mode.ENTRY, 0, entry(CommandType.PUT.number(), put)));
         ByteBuffer withCaller = ByteBuffer.allocate(256);
-        CommandCodec.writeTimedEntryHeader(withCaller, new EntryOrigin(SENDER, 1), 2);
+        CommandCodec.writeEntryHeader(withCaller, new EntryOrigin(SENDER, 1), 2);
         CommandCodec.writeCommand(withCaller, CommandType.PUT, new Caller("user", 1), put);
         CommandCodec.writeCommand(withCaller, CommandType.PUT, Caller.ANONYMOUS.withOrigin(Author.lease(1)), put);
         seeds.add(Input.of(Mode.ENTRY, 0, Arrays.copyOf(withCaller.array(), withCaller.position())));
@@ -136,7 +136,7 @@ final class PeerTarget implements FuzzTarget {
             byte[] query = ByteBuffer.allocate(25).put(topic).array();
             seeds.add(Input.of(Mode.STREAM, CHANNELS.indexOf(PeerChannel.QUERIES), message(query)));
         }
-        seeds.add(Input.of(Mode.STREAM, CHANNELS.indexOf(PeerChannel.LOG), Http2Frames.grpcPrefix(false, 150 << 20)));
+        seeds.add(Input.of(Mode.STREAM, CHANNELS.indexOf(PeerChannel.LOG), length(150 << 20)));
         seeds.add(Input.of(Mode.URLS, 0, Template.text("http://127.0.0.1:1,https://[::1]:2,unix://a:3")));
         String host = " HTTP/1.1\r\nHost: localhost\r\n";
         String httpRequests = "GET /members" + host + "\r\nGET /version" + host + "\r\nGET /members/hashkv" + host
@@ -264,9 +264,10 @@ final class PeerTarget implements FuzzTarget {
                 () -> follower.leadingTerm() == 0);
     }
 
-    private static void expectResponse(FuzzedServer server, byte[] request) throws IOException {
+    private static void expectResponse(FuzzedServer server, byte[][] request) throws IOException {
         try (var connection = server.connectAsPeer()) {
-            connection.expect(request, REQUEST_ID + STATUS_OK);
+            connection.expect(request[0], "101 Switching Protocols");
+            connection.expect(request[1], REQUEST_ID + STATUS_OK);
         }
     }
 
@@ -297,20 +298,20 @@ final class PeerTarget implements FuzzTarget {
             case COMMAND -> Template.expand(input.payload(), MAX_COMMAND_BYTES);
             default -> input.payload();
         };
-        byte[] request = switch (mode) {
+        byte[][] request = switch (mode) {
             case RAFT -> raftRequest(input.selector(), payload);
             case COMMAND -> proposal(entry(input.selector(), payload));
             case ENTRY -> proposal(payload);
             case STREAM -> call(leader, input.select(CHANNELS), "", payload);
             case URLS -> call(leader, PeerChannel.CONTROL, new String(payload, ISO_8859_1), new byte[0]);
-            case CONNECTION -> payload;
+            case CONNECTION -> new byte[][] {payload};
         };
         long responseBytes = (mode == Mode.RAFT ? follower : leader).sendAsPeer(request);
         leader.requireRunning();
         return new Traffic(payload.length + responseBytes, 1);
     }
 
-    private byte[] raftRequest(int type, byte[] protobuf) {
+    private byte[][] raftRequest(int type, byte[] protobuf) {
         byte[] body = Bytes.concat(new byte[] {(byte) type}, protobuf);
         var checksum = new CRC32C();
         checksum.update(body);
@@ -323,7 +324,7 @@ final class PeerTarget implements FuzzTarget {
         return call(follower, channel, "", message(Bytes.concat(head, body)));
     }
 
-    private byte[] proposal(byte[] entry) {
+    private byte[][] proposal(byte[] entry) {
         return call(leader, PeerChannel.WRITES, "", message(withTerm(leader, entry)));
     }
 
@@ -341,30 +342,30 @@ final class PeerTarget implements FuzzTarget {
         return Arrays.copyOf(entry.array(), entry.position());
     }
 
-    /** Frames a peer request with the gRPC length prefix and a request ID. */
+    /** Frames a peer request with its length and a request ID. */
     private static byte[] message(byte[] request) {
-        return Http2Frames.grpcMessage(false, Bytes.concat(Template.text(REQUEST_ID), request));
+        return Bytes.concat(length(REQUEST_ID.length() + request.length), Template.text(REQUEST_ID), request);
     }
 
-    private static byte[] call(FuzzedServer server, PeerChannel channel, String urls, byte[] messages) {
-        String method = channel.name().charAt(0) + channel.name().substring(1).toLowerCase(Locale.ROOT);
-        byte[] headers = Http2Frames.headers(
-                1,
-                "/nightjar.Peer/" + method,
-                "application/grpc",
-                "nightjar-protocol",
-                Integer.toString(Version.PEER_PROTOCOL),
-                "nightjar-cluster",
-                Long.toHexString(server.identity().clusterId()),
-                "nightjar-to",
-                server.identity().memberId().toString(),
-                "nightjar-from",
-                new MemberId(SENDER).toString(),
-                "nightjar-hello",
-                HELLO,
-                "nightjar-peer-urls",
-                urls);
-        return Bytes.concat(Http2Frames.PREFACE, headers, Http2Frames.data(1, 0, messages));
+    private static byte[] length(int bytes) {
+        return ByteBuffer.allocate(Integer.BYTES).putInt(bytes).array();
+    }
+
+    /** Returns the upgrade request, and the frames that follow its response. */
+    private static byte[][] call(FuzzedServer server, PeerChannel channel, String urls, byte[] frames) {
+        String upgrade = String.join(
+                "\r\n",
+                "GET /raft/nightjar/" + channel.name().toLowerCase(Locale.ROOT) + " HTTP/1.1",
+                "Host: localhost",
+                "Upgrade: nightjar-peer",
+                "nightjar-protocol: " + Version.PEER_PROTOCOL,
+                "nightjar-cluster: " + Long.toHexString(server.identity().clusterId()),
+                "nightjar-to: " + server.identity().memberId(),
+                "nightjar-from: " + new MemberId(SENDER),
+                "nightjar-hello: " + HELLO,
+                "nightjar-peer-urls: " + urls,
+                "\r\n");
+        return new byte[][] {upgrade.getBytes(ISO_8859_1), frames};
     }
 
     @Override

@@ -66,7 +66,8 @@ class LayeringTest {
             Map.entry("standby", List.of("state", "clientcore")),
             Map.entry("gateway", List.of("proto", "wire")),
             Map.entry("config", List.of("backup", "standby", "consensus", "wire")),
-            Map.entry("node", List.of("config")),
+            Map.entry("peer", List.of("config")),
+            Map.entry("node", List.of("peer")),
             Map.entry("services", List.of("node")),
             Map.entry("member", List.of("services", "gateway")),
             Map.entry("launcher", List.of("member", "cli")),
@@ -123,7 +124,7 @@ class LayeringTest {
     void server_uses_the_java_client_only_through_the_standby() {
         noClasses()
                 .that()
-                .resideInAnyPackage(packages("config node services member"))
+                .resideInAnyPackage(packages("config peer node services member"))
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage(packages("clientcore"))
@@ -226,7 +227,6 @@ class LayeringTest {
         "backup, backup.objectstore, ''",
         "consensus, consensus.log, consensus",
         "node, node.logging, ''",
-        "node, node.peer, node.logging",
         "services, services.audit, ''",
         "services, services.token, ''",
         "member, member.metrics, ''",
@@ -380,7 +380,7 @@ class LayeringTest {
         noClasses()
                 .that()
                 .resideInAnyPackage(packages("base fs wire consensus mvcc watch state backup standby gateway"
-                        + " config node services member embedded"))
+                        + " config peer node services member embedded"))
                 .and()
                 .doNotHaveSimpleName("S3Store")
                 .and()
@@ -402,7 +402,8 @@ class LayeringTest {
     void protobuf_is_parsed_only_by_the_bounded_parsers() {
         noClasses()
                 .that()
-                .resideInAnyPackage(packages("consensus mvcc watch state gateway config node services member launcher"))
+                .resideInAnyPackage(
+                        packages("consensus mvcc watch state gateway config peer node services member launcher"))
                 .and()
                 .haveNameNotMatching(".*\\.(ProtoParser|PeerMessages)")
                 .should()

@@ -46,8 +46,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Decodes and validates requests from peers and passes them to JRaft, replacing JRaft's RPC server. Thread-safe.
  *
- * <p>A peer's requests on the log channel are handled in order, as are heartbeats, and all others concurrently. All
- * run on the executor, because JRaft may wait for a lock or the disk. Only those of the read barrier are served at once.
+ * <p>A peer's requests on the log channel are handled in order on the replication loop. Heartbeats, in order, and all
+ * others, concurrently, run on the executor, because JRaft may wait for a lock or the disk. Only those of the read barrier
+ * are served at once.
  */
 public final class RequestReceiver implements Transport.Receiver {
     private static final Logger LOG = LoggerFactory.getLogger(RequestReceiver.class);
@@ -105,6 +106,7 @@ public final class RequestReceiver implements Transport.Receiver {
     public RequestReceiver(
             ConsensusConfig config,
             Executor executor,
+            Executor replicationLoop,
             LongSupplier appliedIndex,
             LongSupplier committedIndex,
             Predicate<Message> eligibility,
@@ -121,7 +123,7 @@ public final class RequestReceiver implements Transport.Receiver {
         this.snapshotThrottle = new Throttle(1, config.timing().maxThrottleDelay());
         this.chunkStartNanos = nanoClock.getAsLong();
         this.heartbeatQueue = new SerialExecutor(executor, MAX_CONTROL_REQUESTS / 2); // the rest is left for votes
-        this.logQueues = Stream.generate(() -> new SerialExecutor(executor, MAX_LOG_REQUESTS))
+        this.logQueues = Stream.generate(() -> new SerialExecutor(replicationLoop, MAX_LOG_REQUESTS))
                 .limit(LOG_QUEUES)
                 .toList();
     }

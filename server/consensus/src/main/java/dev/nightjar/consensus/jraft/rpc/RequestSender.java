@@ -14,6 +14,7 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
+import dev.nightjar.base.SerialExecutor;
 import dev.nightjar.base.Supervisor;
 import dev.nightjar.consensus.ConsensusConfig;
 import dev.nightjar.consensus.LogObserver;
@@ -29,6 +30,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
@@ -42,7 +44,8 @@ import org.slf4j.LoggerFactory;
  * Sends JRaft's requests through the {@link Transport}, and tracks each follower's progress from the responses.
  * Thread-safe.
  *
- * <p>Callbacks run on the executor that JRaft specifies, never on the transport's thread.
+ * <p>Callbacks run on the executor that JRaft specifies. That of a replicator borrows the replication loop while its follower
+ * is up to date. For one that lags, the callback reads the next entries from disk, which must not delay the others.
  *
  * <p>JRaft's short timeouts are replaced by {@link Transport#STALL_TIMEOUT}. A request is lost only with its connection,
  * which the transport detects. Giving up earlier would discard a late response and send the same data again.
@@ -59,6 +62,9 @@ public final class RequestSender {
     /** Below this much free space, outdated snapshots are not kept for learners. Lasts for many heartbeats. */
     static final long MIN_FREE_BYTES = 256L << 20;
 
+    private final Executor replicationLoop;
+    private final Runnable acknowledgementListener;
+    private final AtomicBoolean listenerScheduled = new AtomicBoolean();
     private final Predicate<Message> filter;
     private final BooleanSupplier closed;
     private final LogObserver observer;
@@ -81,6 +87,7 @@ public final class RequestSender {
     private volatile Transport transport;
 
     /**
+     * @param acknowledgementListener runs on the replication loop after a batch of responses to entries
      * @param filter selects the requests that may be sent; others fail as if the peer were unreachable
      * @param closed returns whether the member's threads have stopped, after which responses are dropped
      * @param learners returns the learners of the current configuration
@@ -89,11 +96,15 @@ public final class RequestSender {
     public RequestSender(
             ConsensusConfig config,
             Transport transport,
+            Executor replicationLoop,
+            Runnable acknowledgementListener,
             Predicate<Message> filter,
             BooleanSupplier closed,
             Supplier<List<MemberId>> learners,
             LongSupplier snapshotIndex) {
         this.transport = transport;
+        this.replicationLoop = replicationLoop;
+        this.acknowledgementListener = acknowledgementListener;
         this.filter = filter;
         this.closed = closed;
         this.learners = learners;
@@ -159,6 +170,15 @@ public final class RequestSender {
     /** Notifies the followers that the entries up to {@code index} are committed. */
     public void onCommit(long term, long index) {
         commitNotifier.onCommit(term, index);
+    }
+
+    private void scheduleListener() {
+        if (listenerScheduled.compareAndSet(false, true)) {
+            replicationLoop.execute(() -> {
+                listenerScheduled.set(false);
+                acknowledgementListener.run();
+            });
+        }
     }
 
     /** Fails all further requests. */
@@ -268,7 +288,19 @@ public final class RequestSender {
                 return; // a late response must not start a new thread
             }
             Executor executor = Objects.requireNonNull(callback.executor());
-            execute(executor, () -> complete(bytes == null ? null : decodeOrNull(bytes), failure));
+            Runnable task = () -> complete(bytes == null ? null : decodeOrNull(bytes), failure);
+            if (bytes != null && carriesUncommittedEntries() && executor instanceof SerialExecutor replicator) {
+                replicator.execute(task, replicationLoop);
+            } else {
+                execute(executor, task);
+            }
+        }
+
+        /** Such entries are recent, so those that follow them are still in memory. */
+        private boolean carriesUncommittedEntries() {
+            return request instanceof AppendEntriesRequest append
+                    && append.getEntriesCount() > 0
+                    && append.getPrevLogIndex() + append.getEntriesCount() > append.getCommittedIndex();
         }
 
         private void complete(@Nullable Message response, @Nullable Throwable failure) {
@@ -278,6 +310,7 @@ public final class RequestSender {
                 sendWindow.onResponse(
                         target, append.getData().size(), accepted, latencyNanos, () -> runCallback(response, failure));
                 commitNotifier.onResponse(target, append, accepted);
+                scheduleListener();
                 return;
             }
             if (request instanceof AppendEntriesRequest) {

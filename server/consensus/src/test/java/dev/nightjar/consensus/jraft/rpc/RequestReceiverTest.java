@@ -45,6 +45,7 @@ class RequestReceiverTest {
     private final RequestReceiver receiver = new RequestReceiver(
             ConsensusConfig.of(new MemberId(1), List.of(), Path.of("wal"), Path.of("snap"), System::nanoTime),
             task -> Thread.ofVirtual().start(task),
+            task -> Thread.ofVirtual().start(task),
             () -> 0,
             () -> 0,
             _ -> true,

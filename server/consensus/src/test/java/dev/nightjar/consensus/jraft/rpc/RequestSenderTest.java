@@ -41,6 +41,7 @@ final class RequestSenderTest {
     /** Tasks submitted to the executor that have not run yet. */
     private final Queue<Runnable> queuedTasks = new ArrayDeque<>();
 
+    private final Queue<Runnable> loopTasks = new ArrayDeque<>();
     private final List<String> results = new ArrayList<>();
     private final SerialExecutor executor = new SerialExecutor(queuedTasks::add, 10);
     private final List<MemberId> learners = new ArrayList<>();
@@ -64,6 +65,8 @@ final class RequestSenderTest {
                     true,
                     new ConsensusConfig.Environment(() -> nowNanos, LogObserver.NONE, disk)),
             new Network(),
+            loopTasks::add,
+            () -> results.add("acknowledged"),
             _ -> true,
             () -> false,
             () -> learners,
@@ -83,7 +86,23 @@ final class RequestSenderTest {
     }
 
     @Test
-    void response_is_never_handled_on_the_thread_of_the_transport() {
+    void responses_of_a_current_follower_are_handled_on_the_replication_loop_and_reported_once() {
+        for (int i = 0; i < 2; i++) {
+            send(append().toBuilder().setCommittedIndex(0).build());
+            respond(true);
+        }
+        assertThat(results).isEmpty();
+
+        while (!loopTasks.isEmpty()) {
+            loopTasks.remove().run();
+        }
+
+        assertThat(results).containsExactly("true", "true", "acknowledged");
+        assertThat(queuedTasks).isEmpty();
+    }
+
+    @Test
+    void response_of_a_lagging_follower_is_handled_by_a_worker() {
         send(append());
         respond(true);
         assertThat(results).isEmpty();
@@ -176,7 +195,7 @@ final class RequestSenderTest {
                 .setTerm(1)
                 .setPrevLogIndex(1)
                 .setPrevLogTerm(1)
-                .setCommittedIndex(1)
+                .setCommittedIndex(1000)
                 .addEntries(EntryMeta.newBuilder().setTerm(1).setType(EntryType.ENTRY_TYPE_DATA))
                 .build();
     }
