@@ -11,8 +11,13 @@ import dev.nightjar.consensus.ConsensusException;
 import dev.nightjar.consensus.Proposal.ProposalFailure;
 import dev.nightjar.state.ApiError;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BooleanSupplier;
@@ -33,6 +38,10 @@ public final class ReadBarrier {
     private final Duration requestTimeout;
     private final LongAdder timeouts = new LongAdder();
     private final LongAdder retries = new LongAdder();
+
+    /** The reads that arrive in one iteration of an event loop share a barrier, which starts after the last of them. */
+    private final Map<Executor, List<Consumer<@Nullable ApiError>>> groups = new ConcurrentHashMap<>();
+
     private volatile @Nullable Source source;
 
     /** The cluster that acknowledges the writes of a standby. Thread-safe. */
@@ -57,18 +66,38 @@ public final class ReadBarrier {
         await(eventLoop, requestTimeout, callback);
     }
 
+    private void awaitInGroup(Executor eventLoop, Consumer<@Nullable ApiError> callback) {
+        if (consensus.needsNoBarrier()) {
+            callback.accept(null);
+            return;
+        }
+        List<Consumer<@Nullable ApiError>> group = groups.get(eventLoop);
+        if (group != null) {
+            group.add(callback);
+            return;
+        }
+        groups.put(eventLoop, new ArrayList<>(List.of(callback)));
+        eventLoop.execute(() -> startGroup(eventLoop));
+    }
+
+    private void startGroup(Executor eventLoop) {
+        var group = Objects.requireNonNull(groups.remove(eventLoop));
+        // A task for each, so that a callback that throws loses no other.
+        await(eventLoop, error -> group.forEach(callback -> eventLoop.execute(() -> callback.accept(error))));
+    }
+
     public void setSource(Source newSource) {
         source = newSource;
     }
 
     /**
-     * Like {@link #await(Executor, Consumer)}, for a read of keys. On a standby, such a read must also see the source's
+     * Like {@link #await(Executor, Consumer)}, for a read of keys; it must be called on {@code eventLoop}. On a standby, such a read must also see the source's
      * writes.
      */
     public void awaitKeys(Executor eventLoop, Consumer<@Nullable ApiError> callback) {
         Source standby = source;
         if (standby == null || !standby.isActive()) {
-            await(eventLoop, callback);
+            awaitInGroup(eventLoop, callback);
             return;
         }
         // Raft's barrier comes last, so that it also reveals a promotion.
