@@ -8,6 +8,7 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.StatusResponse;
 import io.grpc.netty.NettyChannelBuilder;
+import java.io.Closeable;
 import java.io.IOException;
 import java.util.List;
 import java.util.Queue;
@@ -17,7 +18,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
 /** A cluster that serves requests. Closing it closes its clients and removes what the scenario wrote. Thread-safe. */
-public abstract class Cluster implements AutoCloseable {
+public abstract class Cluster implements Closeable {
     private final List<Endpoint> endpoints;
     private final String prefix =
             "/nightjar-bench/%08x/".formatted(ThreadLocalRandom.current().nextInt());

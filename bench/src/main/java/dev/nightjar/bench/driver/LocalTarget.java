@@ -12,11 +12,9 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.UUID;
 
 /**
  * A server program that accepts etcd's flags. Every cluster consists of new processes with empty data directories.
@@ -52,10 +50,11 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
 
     @Override
     public Cluster open(ClusterSpec spec) throws IOException, InterruptedException {
-        Path directory = dataRoot.resolve("cluster-" + UUID.randomUUID());
-        Files.createDirectories(directory);
+        ProcessGroup processes = new ProcessGroup(dataRoot);
         Cgroups cgroups = new Cgroups();
-        Cluster cluster = new LocalCluster(configure(spec, directory, cgroups), directory, cgroups);
+        List<Member> members = configure(spec, processes.directory(), cgroups);
+        processes.addAll(members);
+        Cluster cluster = new LocalCluster(members, processes, cgroups);
         if (spec.manualStart()) {
             return cluster;
         }
@@ -140,13 +139,13 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
 
     private static final class LocalCluster extends Cluster {
         private final List<Member> members;
-        private final Path directory;
+        private final ProcessGroup processes;
         private final Cgroups cgroups;
 
-        LocalCluster(List<Member> members, Path directory, Cgroups cgroups) {
+        LocalCluster(List<Member> members, ProcessGroup processes, Cgroups cgroups) {
             super(members.stream().map(Member::endpoint).toList());
             this.members = List.copyOf(members);
-            this.directory = directory;
+            this.processes = processes;
             this.cgroups = cgroups;
         }
 
@@ -155,16 +154,11 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
             return members;
         }
 
-        /** Reports a member that has crashed, which the clients of the other members would not notice. */
         @Override
         void cleanUp() throws IOException {
             try {
-                for (Member member : members) {
-                    member.checkNotExited();
-                }
+                processes.close();
             } finally {
-                members.forEach(Member::kill);
-                Member.delete(directory);
                 cgroups.close();
             }
         }

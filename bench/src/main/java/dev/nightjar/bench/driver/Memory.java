@@ -43,6 +43,10 @@ public record Memory(long anonymousBytes, long fileBytes) {
         return anonymousBytes + fileBytes;
     }
 
+    public Memory dividedBy(int members) {
+        return new Memory(anonymousBytes / members, fileBytes / members);
+    }
+
     public Memory plus(Memory other) {
         return new Memory(anonymousBytes + other.anonymousBytes, fileBytes + other.fileBytes);
     }

@@ -12,7 +12,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** Allocates loopback ports that stay available while a member restarts. Thread-safe. */
-final class Ports {
+public final class Ports {
     // Below the ephemeral range, from which an outgoing connection could take the port of a killed member, and above
     // the range of the test kit, whose tests can run at the same time as those of this module.
     private static final int MIN_PORT = 32_000;
@@ -23,7 +23,7 @@ final class Ports {
 
     private Ports() {}
 
-    static int free() throws IOException {
+    public static int free() throws IOException {
         for (int attempt = 1; ; attempt++) {
             int port = MIN_PORT + NEXT.getAndIncrement() % RANGE_SIZE;
             try (var _ = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {

@@ -116,9 +116,8 @@ public final class EverydayScenario implements Scenario {
                 .headline(Metric.FIGURE));
         Memory peak = usage.peakMemory();
         if (peak != null) {
-            trial.report(row(name + ", per member")
-                    .memory(new Memory(peak.anonymousBytes() / MEMBERS, peak.fileBytes() / MEMBERS))
-                    .headline(Metric.RESIDENT_MIB));
+            trial.report(
+                    row(name + ", per member").memory(peak.dividedBy(MEMBERS)).headline(Metric.RESIDENT_MIB));
         }
         trial.report(row(name + ", CPU of the load generator")
                 .figure(usage.generatorCpu().toNanos() * percentPerNano, "% of a core"));

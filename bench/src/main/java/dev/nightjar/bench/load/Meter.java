@@ -5,8 +5,8 @@
 package dev.nightjar.bench.load;
 
 import dev.nightjar.bench.driver.Cluster;
-import dev.nightjar.bench.driver.Member;
 import dev.nightjar.bench.driver.Memory;
+import dev.nightjar.bench.driver.ServerProcess;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 public final class Meter implements AutoCloseable {
     private static final long SAMPLE_INTERVAL_MILLIS = 100;
 
-    private final List<Member> members;
+    private final List<? extends ServerProcess> members;
     private final ScheduledExecutorService sampler = Executors.newSingleThreadScheduledExecutor(
             Thread.ofPlatform().name("bench-meter").daemon().factory());
     private final Duration serverCpuAtStart;
@@ -36,7 +36,11 @@ public final class Meter implements AutoCloseable {
     }
 
     public Meter(Cluster cluster) {
-        members = cluster.members();
+        this(cluster.members());
+    }
+
+    public Meter(List<? extends ServerProcess> members) {
+        this.members = members;
         serverCpuAtStart = serverCpu();
         var _ = sampler.scheduleAtFixedRate(this::sampleMemory, 0, SAMPLE_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
         startNanos = System.nanoTime();
@@ -86,7 +90,7 @@ public final class Meter implements AutoCloseable {
     }
 
     private Duration serverCpu() {
-        return members.stream().map(Member::cpuTime).reduce(Duration.ZERO, Duration::plus);
+        return members.stream().map(ServerProcess::cpuTime).reduce(Duration.ZERO, Duration::plus);
     }
 
     private static Duration generatorCpu() {
