@@ -15,6 +15,10 @@
 
   <properties>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
+    <jnats.version>2.27.0</jnats.version>
+    <zookeeper.version>3.10.0</zookeeper.version>
+    <dropwizard-metrics.version>4.2.40</dropwizard-metrics.version>
+    <snappy.version>1.1.10.13</snappy.version>
     <lets-plot.version>4.1.0</lets-plot.version>
     <kotlin-logging.version>2.0.5</kotlin-logging.version>
   </properties>
@@ -39,6 +43,36 @@
     <dependency>
       <groupId>io.etcd</groupId>
       <artifactId>jetcd-core</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.nats</groupId>
+      <artifactId>jnats</artifactId>
+      <version>${jnats.version}</version>
+      <exclusions>
+        <exclusion>
+          <!-- Only NKey authentication needs it, and its classes clash with the edition that netty-pkitesting uses. -->
+          <groupId>org.bouncycastle</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.zookeeper</groupId>
+      <artifactId>zookeeper</artifactId>
+      <version>${zookeeper.version}</version>
+    </dependency>
+    <!-- ZooKeeper's server needs these two, but does not pull them in. -->
+    <dependency>
+      <groupId>io.dropwizard.metrics</groupId>
+      <artifactId>metrics-core</artifactId>
+      <version>${dropwizard-metrics.version}</version>
+      <scope>runtime</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.xerial.snappy</groupId>
+      <artifactId>snappy-java</artifactId>
+      <version>${snappy.version}</version>
+      <scope>runtime</scope>
     </dependency>
     <dependency>
       <groupId>io.grpc</groupId>

@@ -11,6 +11,8 @@ import dev.nightjar.bench.large.LargeStoreScenario;
 import dev.nightjar.bench.report.Report;
 import dev.nightjar.bench.result.ResultWriter;
 import dev.nightjar.bench.result.Results;
+import dev.nightjar.bench.rivals.Rival;
+import dev.nightjar.bench.rivals.RivalsScenario;
 import dev.nightjar.bench.scenario.Scale;
 import dev.nightjar.bench.scenario.Scenario;
 import dev.nightjar.cli.HelpLayout;
@@ -190,9 +192,11 @@ public final class Bench implements Callable<Integer> {
                     "File system",
                     Files.getFileStore(Files.createDirectories(local.dataRoot(directory)))
                             .type());
+            addRivals(selected, environment);
         } else if (local.anyGiven()) {
             throw new ParameterException(
-                    line, "--nightjar, --etcd, --no-etcd and --data-dir cannot be combined with --endpoints");
+                    line,
+                    "--nightjar, --etcd, --no-etcd, --nats-server and --data-dir cannot be combined with --endpoints");
         } else if (selected.stream().allMatch(Scenario::localOnly)) {
             throw new ParameterException(
                     line, "these scenarios need servers of their own, so they cannot run with --endpoints");
@@ -213,6 +217,20 @@ public final class Bench implements Callable<Integer> {
             throw e;
         } finally {
             report(directory);
+        }
+    }
+
+    /** Gives a selected {@link RivalsScenario} its other products. No other scenario should wait for their build. */
+    private void addRivals(List<Scenario> selected, Map<String, String> environment)
+            throws IOException, InterruptedException {
+        for (int i = 0; i < selected.size(); i++) {
+            if (selected.get(i) instanceof RivalsScenario) {
+                List<Rival> rivals = local.rivals(sourceTree, line.getOut());
+                for (Rival rival : rivals) {
+                    environment.put(rival.label(), rival.version());
+                }
+                selected.set(i, new RivalsScenario(rivals));
+            }
         }
     }
 

@@ -6,6 +6,9 @@ package dev.nightjar.bench;
 
 import dev.nightjar.bench.driver.LocalTarget;
 import dev.nightjar.bench.driver.Target;
+import dev.nightjar.bench.rivals.NatsRival;
+import dev.nightjar.bench.rivals.Rival;
+import dev.nightjar.bench.rivals.ZooKeeperRival;
 import java.io.File;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -31,6 +34,12 @@ final class LocalOptions {
                     "etcd to start; large needs etcdutl next to it. Default: the version that the tests use, built with Go.")
     private @Nullable Path etcd;
 
+    @Option(
+            names = "--nats-server",
+            paramLabel = "PROGRAM",
+            description = "NATS server to start in rivals. Default: the version in bench/nats, built with Go.")
+    private @Nullable Path natsServer;
+
     @Option(names = "--no-etcd", description = "Measure only Nightjar.")
     private boolean noEtcd;
 
@@ -41,7 +50,7 @@ final class LocalOptions {
     private @Nullable Path dataRoot;
 
     boolean anyGiven() {
-        return nightjar != null || etcd != null || noEtcd || dataRoot != null;
+        return nightjar != null || etcd != null || natsServer != null || noEtcd || dataRoot != null;
     }
 
     Path dataRoot(Path output) {
@@ -50,7 +59,7 @@ final class LocalOptions {
 
     /** Returns Nightjar and etcd, after building those that were not given. */
     List<Target> targets(Path sourceTree, Path output, PrintWriter out) throws IOException, InterruptedException {
-        for (Path program : Arrays.asList(nightjar, etcd)) {
+        for (Path program : Arrays.asList(nightjar, etcd, natsServer)) {
             if (program != null && !isProgram(program)) {
                 throw new IOException(program + " is not an executable file");
             }
@@ -65,6 +74,12 @@ final class LocalOptions {
         return targets;
     }
 
+    /** Returns NATS and ZooKeeper, after building the NATS server if it was not given. */
+    List<Rival> rivals(Path sourceTree, PrintWriter out) throws IOException, InterruptedException {
+        Path program = natsServer == null ? buildNatsServer(sourceTree, out) : natsServer;
+        return List.of(new NatsRival(program.toAbsolutePath()), new ZooKeeperRival());
+    }
+
     private static Path buildNightjar(Path sourceTree) throws IOException, InterruptedException {
         Path script = sourceTree.resolve("nightjar").toAbsolutePath();
         execute(sourceTree, script.toString(), "build"); // includes the AOT cache
@@ -72,27 +87,31 @@ final class LocalOptions {
     }
 
     private static Path buildEtcd(Path sourceTree, PrintWriter out) throws IOException, InterruptedException {
+        Path module = sourceTree.resolve("tests/integration/clients/peers");
+        Path binary = goBuild(sourceTree, module, "go.etcd.io/etcd/server/v3", "etcd", out);
+        goBuild(sourceTree, module, "go.etcd.io/etcd/etcdutl/v3", "etcdutl", out);
+        return binary;
+    }
+
+    private static Path buildNatsServer(Path sourceTree, PrintWriter out) throws IOException, InterruptedException {
+        return goBuild(
+                sourceTree, sourceTree.resolve("bench/nats"), "github.com/nats-io/nats-server/v2", "nats-server", out);
+    }
+
+    /** Builds a tool of a Go module, and returns the binary. */
+    private static Path goBuild(Path sourceTree, Path module, String tool, String name, PrintWriter out)
+            throws IOException, InterruptedException {
         // Go's archive installs to a directory that is not on the default PATH.
         String searchPath = System.getenv("PATH") + File.pathSeparator + "/usr/local/go/bin";
         Path go = Stream.of(searchPath.split(File.pathSeparator))
                 .map(directory -> Path.of(directory, "go").toAbsolutePath())
                 .filter(LocalOptions::isProgram)
                 .findFirst()
-                .orElseThrow(
-                        () -> new IOException(
-                                "building etcd needs Go 1.21 or later. Install it (https://go.dev/dl), or give a binary with --etcd"));
-        Path binary = sourceTree.resolve("bench/target/tools/etcd").toAbsolutePath();
-        out.println("Building etcd; the first time takes a few minutes.");
-        Path module = sourceTree.resolve("tests/integration/clients/peers");
-        execute(module, go.toString(), "build", "-trimpath", "-o", binary.toString(), "go.etcd.io/etcd/server/v3");
-        execute(
-                module,
-                go.toString(),
-                "build",
-                "-trimpath",
-                "-o",
-                binary.resolveSibling("etcdutl").toString(),
-                "go.etcd.io/etcd/etcdutl/v3");
+                .orElseThrow(() -> new IOException("building " + name
+                        + " needs Go 1.21 or later. Install it (https://go.dev/dl), or give a binary with --" + name));
+        Path binary = sourceTree.resolve("bench/target/tools").resolve(name).toAbsolutePath();
+        out.println("Building " + name + "; the first time can take a few minutes.");
+        execute(module, go.toString(), "build", "-trimpath", "-o", binary.toString(), tool);
         return binary;
     }
 

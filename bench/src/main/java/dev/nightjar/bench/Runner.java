@@ -32,7 +32,8 @@ final class Runner {
     private record Step(Scenario scenario, Target target, int round, int rounds) {
         String label() {
             String suffix = round == 0 ? ", warm-up" : ", round " + round;
-            return scenario.name() + " on " + target.label() + (scenario.repeated() || rounds > 1 ? suffix : "");
+            String where = scenario.sideBySide() ? "" : " on " + target.label();
+            return scenario.name() + where + (scenario.repeated() || rounds > 1 ? suffix : "");
         }
     }
 
@@ -76,7 +77,7 @@ final class Runner {
             int last = rounds.applyAsInt(scenario);
             for (int round = first; round <= last; round++) {
                 // Nightjar is the first of the local targets.
-                for (Target target : scenario.nightjarOnly() ? targets.subList(0, 1) : order) {
+                for (Target target : scenario.nightjarOnly() || scenario.sideBySide() ? targets.subList(0, 1) : order) {
                     steps.add(new Step(scenario, target, round, last));
                 }
                 order = order.reversed(); // so that no target is always first
@@ -89,9 +90,12 @@ final class Runner {
     }
 
     private boolean run(Step step) throws IOException, InterruptedException {
-        Target target = step.target();
         try (Trial trial = new Trial(
-                target, targets.getLast(), scale, step.round() == 0, row -> print(results.add(target.label(), row)))) {
+                step.target(),
+                targets,
+                scale,
+                step.round() == 0,
+                (label, row) -> print(step, results.add(label, row)))) {
             step.scenario().run(trial);
             return true;
         } catch (TimeLimitException e) {
@@ -129,7 +133,7 @@ final class Runner {
         results.note(text);
     }
 
-    private void print(Row row) {
-        out.println("    " + Report.summary(row));
+    private void print(Step step, Row row) {
+        out.println("    " + (step.scenario().sideBySide() ? row.target() + ": " : "") + Report.summary(row));
     }
 }

@@ -19,6 +19,7 @@ import dev.nightjar.bench.recovery.FailoverScenario;
 import dev.nightjar.bench.recovery.RestartScenario;
 import dev.nightjar.bench.recovery.StartUpScenario;
 import dev.nightjar.bench.result.Row;
+import dev.nightjar.bench.rivals.RivalsScenario;
 import dev.nightjar.bench.scenario.Scenario;
 import dev.nightjar.bench.standby.HarmScenario;
 import dev.nightjar.bench.standby.PromotionScenario;
@@ -64,6 +65,7 @@ final class Scenarios {
                 new StandbyScenario(),
                 new HarmScenario(),
                 new PromotionScenario(),
+                new RivalsScenario(List.of()),
                 new ClientSpeedScenario(),
                 new ClientRecoveryScenario()));
         return all;

@@ -29,6 +29,8 @@ import dev.nightjar.bench.result.Metric;
 import dev.nightjar.bench.result.ResultWriter;
 import dev.nightjar.bench.result.Results;
 import dev.nightjar.bench.result.Row;
+import dev.nightjar.bench.rivals.RivalsScenario;
+import dev.nightjar.bench.rivals.ZooKeeperRival;
 import dev.nightjar.bench.scenario.Scale;
 import dev.nightjar.bench.scenario.Scenario;
 import dev.nightjar.bench.scenario.Trial;
@@ -271,6 +273,24 @@ class ScenariosTest {
                 .hasSize(14)
                 .contains("Put until its event, NightjarClient", "Put until its event, jetcd")
                 .contains("50 idle watches, NightjarClient: CPU of the server");
+        assertNothingIsLeft();
+    }
+
+    /** Leaves out NATS, whose server would need Go. */
+    @Test
+    void rivals_scenario_reports_a_column_for_each_store() throws IOException, InterruptedException {
+        StringWriter output = new StringWriter();
+
+        int failures = runner(output).run(List.of(new RivalsScenario(List.of(new ZooKeeperRival()))));
+
+        assertThat(failures).as(output.toString()).isZero();
+        assertThat(Report.write(Results.read(directory), directory))
+                .content()
+                .contains("| | Nightjar | ZooKeeper |")
+                .containsPattern("put, 100 clients, puts/s \\| [\\d.,]+ \\| [\\d.,]+ \\|")
+                .containsPattern("put, 1 client: p99, ms \\| [\\d.,]+ \\| [\\d.,]+ \\|")
+                .containsPattern("get, 100 clients: CPU time of all members, µs each \\| [\\d.,]+ \\| [\\d.,]+ \\|")
+                .containsPattern("18 watchers have it, events/s \\| [\\d.,]+ \\| n/a \\|");
         assertNothingIsLeft();
     }
 

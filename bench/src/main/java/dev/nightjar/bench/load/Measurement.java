@@ -6,6 +6,8 @@ package dev.nightjar.bench.load;
 
 import dev.nightjar.bench.driver.Memory;
 import java.time.Duration;
+import java.util.Comparator;
+import java.util.stream.Stream;
 import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;
 
@@ -22,4 +24,19 @@ public record Measurement(
         Duration elapsed,
         Duration generatorCpu,
         @Nullable Duration serverCpu,
-        @Nullable Memory peakMemory) {}
+        @Nullable Memory peakMemory) {
+    /** Returns the measurement of this interval and another one of the same cluster. */
+    public Measurement plus(Measurement other) {
+        Histogram both = latency.copy();
+        both.add(other.latency);
+        return new Measurement(
+                operations + other.operations,
+                both,
+                elapsed.plus(other.elapsed),
+                generatorCpu.plus(other.generatorCpu),
+                serverCpu == null || other.serverCpu == null ? null : serverCpu.plus(other.serverCpu),
+                Stream.concat(Stream.ofNullable(peakMemory), Stream.ofNullable(other.peakMemory))
+                        .max(Comparator.comparingLong(Memory::totalBytes))
+                        .orElse(null));
+    }
+}

@@ -104,16 +104,23 @@ public final class Report {
         return line.toString();
     }
 
-    /** Returns a table with a line for each metric of each comparison. */
+    /** Returns a table with a line for each metric of each comparison, and a column for each target or other product. */
     private static String renderSection(String title, List<String> targets, List<Comparison> comparisons) {
+        List<String> columns = Stream.concat(
+                        targets.stream(),
+                        comparisons.stream()
+                                .flatMap(line -> line.rows().stream())
+                                .map(Row::target))
+                .distinct()
+                .toList();
         StringBuilder text = new StringBuilder("\n## " + title + "\n\n");
         text.append("Medians of the rounds, with their ranges. Less is better, except for throughput.\n\n");
-        text.append("| | " + String.join(" | ", targets) + " | Ratio | Rounds |\n");
-        text.append("|---|" + "--:|".repeat(targets.size() + 2) + "\n");
+        text.append("| | " + String.join(" | ", columns) + " | Ratio | Rounds |\n");
+        text.append("|---|" + "--:|".repeat(columns.size() + 2) + "\n");
         for (Comparison line : comparisons) {
             for (Metric metric : Stream.of(Metric.values()).filter(line::has).toList()) {
                 text.append("| " + line.any().title() + labelAndUnit(line.any(), metric) + " | ");
-                targets.forEach(target -> text.append(medianAndRange(line, target, metric) + " | "));
+                columns.forEach(target -> text.append(medianAndRange(line, target, metric) + " | "));
                 text.append(ratio(line, metric));
                 text.append(targets.stream()
                         .map(target ->

@@ -33,6 +33,11 @@ public interface Scenario {
         return false;
     }
 
+    /** Returns whether one trial measures {@linkplain Trial#targets all targets}, instead of one trial each. */
+    default boolean sideBySide() {
+        return false;
+    }
+
     /** Returns whether a run without scenario names leaves this one out. */
     default boolean onlyWhenNamed() {
         return nightjarOnly();

@@ -7,8 +7,10 @@ package dev.nightjar.bench.scenario;
 import dev.nightjar.bench.driver.Cluster;
 import dev.nightjar.bench.driver.ClusterSpec;
 import dev.nightjar.bench.driver.LocalTarget;
+import dev.nightjar.bench.driver.ProcessGroup;
 import dev.nightjar.bench.driver.Target;
 import dev.nightjar.bench.result.Row;
+import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,25 +18,30 @@ import java.util.List;
 /** One run of one scenario on one target. Closing it closes the clusters that are still open. Thread-safe. */
 public final class Trial implements AutoCloseable {
     private final Target target;
-    private final Target source;
+    private final List<Target> targets;
     private final Scale scale;
     private final boolean warmUp;
     private final Sink sink;
-    private final List<Cluster> clusters = new ArrayList<>();
+    private final List<Closeable> resources = new ArrayList<>();
 
     /** Receives the rows of a trial. */
     @FunctionalInterface
     public interface Sink {
-        void accept(Row.Builder row) throws IOException;
+        void accept(String label, Row.Builder row) throws IOException;
     }
 
-    /** @param source the server that a standby follows */
-    public Trial(Target target, Target source, Scale scale, boolean warmUp, Sink sink) {
+    /** @param targets all targets of the run */
+    public Trial(Target target, List<Target> targets, Scale scale, boolean warmUp, Sink sink) {
         this.target = target;
-        this.source = source;
+        this.targets = targets;
         this.scale = scale;
         this.warmUp = warmUp;
         this.sink = sink;
+    }
+
+    /** Returns all targets of the run, for a scenario that measures them {@linkplain Scenario#sideBySide side by side}. */
+    public List<Target> targets() {
+        return targets;
     }
 
     public Scale scale() {
@@ -64,30 +71,45 @@ public final class Trial implements AutoCloseable {
     }
 
     public synchronized Cluster open(ClusterSpec spec) throws IOException, InterruptedException {
-        Cluster cluster = target.open(spec);
-        clusters.add(cluster);
-        return cluster;
+        return closeLater(target.open(spec));
     }
 
     /** Starts one member for a standby to follow. It is an etcd member, or a Nightjar member in a run without etcd. */
     public synchronized Cluster openSource() throws IOException, InterruptedException {
-        Cluster cluster = source.open(ClusterSpec.of(1));
-        clusters.add(cluster);
-        return cluster;
+        return closeLater(targets.getLast().open(ClusterSpec.of(1)));
+    }
+
+    /** Returns an empty group for the processes of another product, on the same disk as the local targets. */
+    public ProcessGroup newProcessGroup() throws IOException {
+        if (!(target instanceof LocalTarget local)) {
+            throw new IllegalStateException(target.label() + " is not local");
+        }
+        return closeLater(new ProcessGroup(local.dataRoot()));
+    }
+
+    /** Makes the trial close a resource, before those that were added earlier. */
+    public synchronized <T extends Closeable> T closeLater(T resource) {
+        resources.add(resource);
+        return resource;
     }
 
     /** Saves a row. Call it when the checks that concern the row have passed. */
-    public synchronized void report(Row.Builder row) throws IOException {
+    public void report(Row.Builder row) throws IOException {
+        report(target.label(), row);
+    }
+
+    /** Saves a row in the column of another target. A product that is not a target needs a row with a section. */
+    public synchronized void report(String label, Row.Builder row) throws IOException {
         if (!warmUp) {
-            sink.accept(row);
+            sink.accept(label, row);
         }
     }
 
-    /** Closes all clusters, even if closing one fails. */
+    /** Closes all resources, even if closing one fails. */
     @Override
     public synchronized void close() throws IOException {
-        if (!clusters.isEmpty()) {
-            try (var _ = clusters.removeFirst()) {
+        if (!resources.isEmpty()) {
+            try (var _ = resources.removeFirst()) {
                 close();
             }
         }

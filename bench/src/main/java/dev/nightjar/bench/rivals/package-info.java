@@ -1,0 +1,9 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+/**
+ * The comparison with stores that have other protocols. Start with {@link dev.nightjar.bench.rivals.RivalsScenario}.
+ */
+@org.jspecify.annotations.NullMarked
+package dev.nightjar.bench.rivals;
