@@ -9,24 +9,19 @@ import dev.nightjar.watch.model.WatcherState;
 import java.util.ArrayDeque;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Sends progress notifications: on request, periodically, and before a compaction. A notification promises that the
  * watcher has received all its events up to that revision, so only synced watchers get one.
  *
- * <p>Each stream has its own period, the configured interval plus up to 10% jitter. One timer per shard checks all
- * streams twenty times per interval. A stream can have millions of watchers, so each notification is a {@link Task}
- * that visits them in bounded steps.
+ * <p>The {@link ProgressSchedule} times the periodic ones. A stream can have millions of watchers, so each notification
+ * is a {@link Task} that visits them in bounded steps.
  *
  * <p>On a stream with a backlog, notifications are interleaved with the events, and report the revision up to which
  * events have been sent.
  */
 final class ProgressNotifier {
-    private static final int CHECKS_PER_INTERVAL = 20;
-    private static final int JITTER_DIVISOR = 10;
-
     /** Beyond this number, the waiting progress requests of a stream share one response. */
     static final int MAX_WAITING_REQUESTS = 16;
 
@@ -51,8 +46,7 @@ final class ProgressNotifier {
 
     /** The progress notifications of one stream. */
     static final class State {
-        private final long periodNanos;
-        private long dueNanos;
+        private final ProgressSchedule.Period period;
         private @Nullable Task requested;
         private @Nullable Task periodic;
         private @Nullable Task compaction;
@@ -63,9 +57,12 @@ final class ProgressNotifier {
          */
         private final ArrayDeque<Long> waitingRequests = new ArrayDeque<>(0);
 
-        State(long periodNanos, long nowNanos) {
-            this.periodNanos = periodNanos;
-            dueNanos = nowNanos + periodNanos;
+        State(ProgressSchedule.Period period) {
+            this.period = period;
+        }
+
+        ProgressSchedule.Period period() {
+            return period;
         }
 
         private void addRequest(long revision) {
@@ -87,8 +84,7 @@ final class ProgressNotifier {
     private final EventNotifier notifier;
     private final ResponseWriter writer;
     private final ShardScheduler scheduler;
-    private final RandomGenerator random;
-    private final long intervalNanos;
+    private final ProgressSchedule schedule;
     private final int maxResponses;
     private final ArrayDeque<Task> tasks = new ArrayDeque<>();
 
@@ -96,13 +92,9 @@ final class ProgressNotifier {
     private final ArrayDeque<Task> awaitingCursor = new ArrayDeque<>();
 
     private long announcedCompaction = -1;
-    private boolean timerScheduled;
 
-    /** Streams below this index are yet to be checked. Counting down skips none when a stream closes. */
-    private int uncheckedStreams;
-
-    /** Whether the current check of the streams also announces a compaction. */
-    private boolean announcing;
+    /** Streams below this index are yet to be told of the compaction. Counting down skips none when a stream closes. */
+    private int unannouncedStreams;
 
     ProgressNotifier(
             SyncedGroup synced,
@@ -110,23 +102,30 @@ final class ProgressNotifier {
             EventNotifier notifier,
             ResponseWriter writer,
             ShardScheduler scheduler,
-            WatchLimits limits,
-            RandomGenerator random) {
+            ProgressSchedule schedule,
+            WatchLimits limits) {
         this.synced = synced;
         this.streams = streams;
         this.notifier = notifier;
         this.writer = writer;
         this.scheduler = scheduler;
-        this.random = random;
-        intervalNanos = limits.progressInterval().toNanos();
+        this.schedule = schedule;
         maxResponses = limits.dispatch().responses();
     }
 
-    /** Returns the state for a stream that is being opened, and starts the timer. */
+    /** Returns the state for a stream that is being opened. */
     State newStream() {
-        scheduleTimer();
-        return new State(
-                intervalNanos + random.nextLong(Math.max(1, intervalNanos / JITTER_DIVISOR)), scheduler.nanoTime());
+        return new State(schedule.newPeriod());
+    }
+
+    /** Starts the periodic notifications of a new watcher's stream, if the watcher has asked for them. */
+    void onCreated(Watcher watcher) {
+        StreamState stream = watcher.stream;
+        if (watcher.options.progressNotify()
+                && !stream.isClosed()
+                && stream.sink().wantsPeriodicProgress()) {
+            schedule.add(stream);
+        }
     }
 
     /** Serves a progress request once the cursor has reached the given revision. */
@@ -172,8 +171,7 @@ final class ProgressNotifier {
     boolean sendProgress(long compactionRevision) {
         if (isUnannounced(compactionRevision) && synced.cursor() >= compactionRevision) {
             announcedCompaction = compactionRevision;
-            announcing = true;
-            uncheckedStreams = streams.size();
+            unannouncedStreams = streams.size();
         }
         while (!awaitingCursor.isEmpty() && awaitingCursor.element().minRevision <= synced.cursor()) {
             tasks.add(awaitingCursor.remove());
@@ -182,58 +180,39 @@ final class ProgressNotifier {
         for (int budget = maxResponses;
                 budget > 0 && scheduler.nanoTime() - start < ShardScheduler.TIME_SLICE_NANOS;
                 budget--) {
-            // Interleave the checks with the tasks, or a flood of requests would starve periodic notifications.
-            checkNextStream(start);
+            // Interleave new tasks with the others, or a flood of requests would starve periodic notifications.
+            announceToNextStream();
+            StreamState due = schedule.pollDue(start);
+            if (due != null) {
+                startPeriodic(due);
+            }
             Task task = tasks.poll();
             if (task != null) {
                 run(task);
-            } else if (uncheckedStreams == 0) {
+            } else if (due == null && unannouncedStreams == 0) {
                 return false;
             }
         }
         return true;
     }
 
-    private void scheduleTimer() {
-        if (!timerScheduled) {
-            timerScheduled = true;
-            scheduler.runAfter(Math.max(1, intervalNanos / CHECKS_PER_INTERVAL), this::onTimer);
+    private void announceToNextStream() {
+        unannouncedStreams = Math.min(unannouncedStreams, streams.size());
+        if (unannouncedStreams > 0) {
+            StreamState stream = streams.get(--unannouncedStreams);
+            if (stream.hasProgressWatchers()) {
+                Task task = new Task(stream, Reason.COMPACTION, announcedCompaction);
+                stream.progress().compaction = task; // replaces one that is suspended
+                tasks.add(task);
+            }
         }
     }
 
-    private void onTimer() {
-        timerScheduled = false;
-        if (streams.size() > 0) {
-            // Restarting an unfinished check would skip the same streams every time.
-            if (uncheckedStreams == 0) {
-                uncheckedStreams = streams.size();
-            }
-            scheduler.schedule();
-            scheduleTimer();
-        }
-    }
-
-    private void checkNextStream(long nowNanos) {
-        uncheckedStreams = Math.min(uncheckedStreams, streams.size());
-        if (uncheckedStreams > 0) {
-            StreamState stream = streams.get(--uncheckedStreams);
-            State state = stream.progress();
-            boolean due = nowNanos - state.dueNanos >= 0 && stream.sink().wantsPeriodicProgress();
-            if (due) {
-                state.dueNanos = nowNanos + state.periodNanos;
-            }
-            if (announcing && stream.hasProgressWatchers()) {
-                state.compaction =
-                        new Task(stream, Reason.COMPACTION, announcedCompaction); // replaces one that is suspended
-                tasks.add(state.compaction);
-            }
-            if (due && stream.hasProgressWatchers() && state.periodic == null) {
-                state.periodic = new Task(stream, Reason.PERIOD, 0);
-                tasks.add(state.periodic);
-            }
-        }
-        if (uncheckedStreams == 0) {
-            announcing = false;
+    private void startPeriodic(StreamState stream) {
+        State state = stream.progress();
+        if (stream.hasProgressWatchers() && state.periodic == null) {
+            state.periodic = new Task(stream, Reason.PERIOD, 0);
+            tasks.add(state.periodic);
         }
     }
 

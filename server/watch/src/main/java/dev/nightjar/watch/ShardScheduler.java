@@ -111,11 +111,14 @@ final class ShardScheduler {
         private long deadlineNanos;
 
         void scheduleIn(long delayNanos) {
-            long deadline = nanoTime() + delayNanos;
+            scheduleAt(nanoTime() + delayNanos);
+        }
+
+        void scheduleAt(long deadline) {
             if (!pending || deadline - deadlineNanos < 0) {
                 pending = true;
                 deadlineNanos = deadline;
-                runAfter(delayNanos, () -> {
+                runAfter(Math.max(0, deadline - nanoTime()), () -> {
                     if (deadline == deadlineNanos) {
                         pending = false;
                     }

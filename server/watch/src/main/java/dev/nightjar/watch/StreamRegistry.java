@@ -15,6 +15,7 @@ final class StreamRegistry {
     private static final int MAX_RELEASES_PER_STEP = 500;
 
     private final VictimGroup victims;
+    private final ProgressSchedule progress;
     private final ShardScheduler scheduler;
     private final WatchObserver observer;
     private final List<StreamState> open = new ArrayList<>();
@@ -23,8 +24,9 @@ final class StreamRegistry {
     /** The next slot to release in the watcher table of the first closed stream. */
     private int reapSlot;
 
-    StreamRegistry(VictimGroup victims, ShardScheduler scheduler, WatchObserver observer) {
+    StreamRegistry(VictimGroup victims, ProgressSchedule progress, ShardScheduler scheduler, WatchObserver observer) {
         this.victims = victims;
+        this.progress = progress;
         this.scheduler = scheduler;
         this.observer = observer;
     }
@@ -63,6 +65,7 @@ final class StreamRegistry {
         }
         stream.close();
         victims.remove(stream);
+        progress.remove(stream);
         observer.streamClosed();
         closed.add(stream);
         scheduler.schedule();

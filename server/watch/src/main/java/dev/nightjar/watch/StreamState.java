@@ -421,6 +421,11 @@ final class StreamState {
 
     // ---- Transport and life cycle
 
+    /** Returns a number that no other stream of the server has. */
+    long number() {
+        return number;
+    }
+
     WatchSink sink() {
         return sink;
     }

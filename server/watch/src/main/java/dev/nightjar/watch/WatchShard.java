@@ -73,14 +73,15 @@ public final class WatchShard {
         retries = new RetryThrottle(scheduler, recentRequests);
         UnsyncedGroup unsynced = new UnsyncedGroup(retries, history, limits, hashSeed);
         VictimGroup victims = new VictimGroup(scheduler, history, observer);
-        streams = new StreamRegistry(victims, scheduler, observer);
+        var progressSchedule = new ProgressSchedule(scheduler, limits.progressInterval(), environment.random());
+        streams = new StreamRegistry(victims, progressSchedule, scheduler, observer);
         writer = new ResponseWriter(streams, history, limits, observer);
         watchers = new WatcherStateMachine(
                 synced, unsynced, victims, writer, history, scheduler, observer, this::resumeProgress);
 
         notifier = new EventNotifier(synced, watchers, streams, writer, history, scheduler, limits);
         syncWatchers = new SyncWatchersLoop(unsynced, watchers, writer, history, scheduler, limits, observer);
-        progress = new ProgressNotifier(synced, streams, notifier, writer, scheduler, limits, environment.random());
+        progress = new ProgressNotifier(synced, streams, notifier, writer, scheduler, progressSchedule, limits);
         backlog = new BacklogSender(victims, watchers, writer, progress, history, scheduler, limits, hashSeed);
         stats = new StatsCollector(synced, watchers, streams, environment.eventLoop());
     }

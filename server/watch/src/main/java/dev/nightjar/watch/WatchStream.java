@@ -198,6 +198,7 @@ public final class WatchStream {
                 watcher.markStartsAtCompaction();
             }
             watchers.register(watcher);
+            progress.onCreated(watcher);
         }
     }
 

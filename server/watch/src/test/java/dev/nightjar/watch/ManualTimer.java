@@ -51,7 +51,7 @@ final class ManualTimer implements WatchEnvironment.Timer {
             return 0;
         }
         tasks.remove(next);
-        now = next.at();
+        now = Math.max(now, next.at());
         loop.execute(next.task());
         return end - now;
     }

@@ -11,6 +11,7 @@ import dev.nightjar.watch.model.WatchLimits;
 import dev.nightjar.watch.model.WatchOptions;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
@@ -190,23 +191,71 @@ class WatchProgressTest {
                 """);
     }
 
+    /** The jitter is 20 ms wide, so a millisecond should have about 5% of the streams, and fewer in later periods. */
     @Test
-    void jitter_spreads_the_notifications_of_streams() {
-        int streams = 50;
+    void streams_that_open_together_are_not_notified_in_bursts() {
+        int streams = 400;
         for (int i = 0; i < streams; i++) {
-            script.check("""
-                    > %1$s create a progress
-                    %1$s 0 created @1
-                    """.formatted("s" + i));
+            script.execute("s" + i + " create a progress");
         }
-        script.check("> wait 199\n");
+        script.elapse(199);
+        assertThat(script.takeOutput()).noneMatch(line -> line.contains("progress"));
         List<Integer> notified = new ArrayList<>();
-        for (int millis = 200; millis <= 230; millis += 10) {
-            script.elapse(10);
+        for (int millis = 200; millis < 700; millis++) {
+            script.elapse(1);
             notified.add(script.takeOutput().size());
         }
-        assertThat(notified.stream().mapToInt(Integer::intValue).sum()).isEqualTo(streams);
-        assertThat(notified).allMatch(count -> count < streams);
+        assertThat(notified.stream().mapToInt(Integer::intValue).sum()).isEqualTo(3 * streams);
+        assertThat(Collections.max(notified)).isLessThan(streams / 10);
+    }
+
+    @Test
+    void period_is_counted_from_the_opening_of_the_stream() {
+        script.check("""
+                > s create a
+                s 0 created @1
+                > wait 350
+                > s create a progress
+                s 1 created @1
+                > wait 49
+                > wait 42
+                s 1 progress @1
+                > s cancel 1
+                s 1 canceled @1
+                > wait 330
+                > s create a progress
+                s 2 created @1
+                > wait 28
+                > wait 82
+                s 2 progress @1
+                """);
+    }
+
+    @Test
+    void periods_that_pass_during_a_pause_give_one_notification() {
+        script.check("""
+                > s create a progress
+                s 0 created @1
+                """);
+        script.timer().work(TimeUnit.MILLISECONDS.toNanos(700));
+        script.check("""
+                > put b 2
+                s 0 progress @2
+                > wait 99
+                > wait 82
+                s 0 progress @2
+                """);
+    }
+
+    @Test
+    void stream_without_progress_watchers_needs_no_timer() {
+        script.execute("s create a");
+        script.run();
+        assertThat(script.timer().pending()).isZero();
+        script.execute("s create a progress");
+        script.execute("s cancel 1");
+        script.elapse(250);
+        assertThat(script.timer().pending()).isZero();
     }
 
     @Test

@@ -153,7 +153,7 @@ class WatchThrottleTest {
                 > put a 3
                 s 0 @3 PUT a=3 c2 m3 v2
                 """);
-        assertThat(script.timer().pending()).as("only the timer for progress").isEqualTo(1);
+        assertThat(script.timer().pending()).isZero();
     }
 
     @Test
@@ -183,6 +183,6 @@ class WatchThrottleTest {
                 > put a 4
                 > put a 5
                 """);
-        assertThat(script.timer().pending()).as("progress and throttle timers").isEqualTo(2);
+        assertThat(script.timer().pending()).isEqualTo(1);
     }
 }

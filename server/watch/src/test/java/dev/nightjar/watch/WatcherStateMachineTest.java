@@ -72,7 +72,8 @@ class WatcherStateMachineTest {
         var scheduler = new ShardScheduler(environment, () -> false, () -> {});
         var history = new WatchHistory(new MemoryStore(), new EventHistory(LIMITS.historyBytes(), 1));
         var victims = new VictimGroup(scheduler, history, WatchObserver.NONE);
-        var streams = new StreamRegistry(victims, scheduler, WatchObserver.NONE);
+        var progress = new ProgressSchedule(scheduler, LIMITS.progressInterval(), environment.random());
+        var streams = new StreamRegistry(victims, progress, scheduler, WatchObserver.NONE);
         var writer = new ResponseWriter(streams, history, LIMITS, WatchObserver.NONE);
         var retries = new RetryThrottle(scheduler, new RetryThrottle.RecentRequests());
         var unsynced = new UnsyncedGroup(retries, history, LIMITS, 0);
@@ -87,7 +88,7 @@ class WatcherStateMachineTest {
                 LIMITS.stream(),
                 WatcherMemory.UNMETERED,
                 0,
-                new ProgressNotifier.State(1, 0));
+                new ProgressNotifier.State(new ProgressSchedule.Period(1, 0)));
         var keys = KeyRangeSet.of(Objects.requireNonNull(KeyRange.of(new byte[] {'k'}, new byte[0])));
         return new Watcher(stream, 0, keys, new WatchOptions(false, false, false, false, false), FUTURE_REVISION);
     }
