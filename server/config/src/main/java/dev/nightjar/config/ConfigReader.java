@@ -76,6 +76,7 @@ final class ConfigReader {
         }
         ServerConfig.Member member = member();
         ServerConfig.Cluster cluster = cluster();
+        ResourceBudget budget = budget();
         return new ServerConfig(
                 member,
                 cluster,
@@ -87,7 +88,8 @@ final class ConfigReader {
                 backup(member, cluster),
                 StandbyConfigReader.read(flags),
                 requests(),
-                budget(),
+                budget,
+                eventLoops(budget),
                 log,
                 monitoring(),
                 flags.get(Flags.SOCKET_REUSE_PORT),
@@ -131,6 +133,15 @@ final class ConfigReader {
         } catch (IllegalArgumentException e) {
             throw new ConfigException(String.valueOf(e.getMessage()));
         }
+    }
+
+    private int eventLoops(ResourceBudget budget) throws ConfigException {
+        long count = flags.get(Flags.EVENT_LOOPS);
+        if (count > ServerConfig.MAX_EVENT_LOOPS) {
+            throw new ConfigException(
+                    "--event-loops must be at most " + ServerConfig.MAX_EVENT_LOOPS + " (set to " + count + ")");
+        }
+        return count == 0 ? budget.eventLoops(Runtime.getRuntime().availableProcessors()) : (int) count;
     }
 
     static Path dataDir(FlagValues flags) {

@@ -402,6 +402,9 @@ final class Flags {
     static final Flag<Long> MEMORY_BUDGET_BYTES = define(LIMITS, "memory-budget-bytes", UINT, "0")
             .help("Heap that the server may use; at least 40 MiB. Network buffers and the key index together"
                     + " may use the same amount outside the heap. 0 means all memory of the JVM. Not an etcd flag.");
+    static final Flag<Long> EVENT_LOOPS = define(LIMITS, "event-loops", UINT, "0")
+            .help("Number of threads that serve client connections and their watchers; at most 1024. 0 means half of"
+                    + " the processors, but more than 8 only with 64 MiB of heap for each. Not an etcd flag.");
     static final Flag<Long> MAX_REQUEST_BYTES =
             define(LIMITS, "max-request-bytes", UINT, "1572864").help("Maximum size of a client request, in bytes.");
     static final Flag<Long> MAX_TXN_OPS =

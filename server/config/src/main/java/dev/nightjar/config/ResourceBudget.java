@@ -39,6 +39,12 @@ public record ResourceBudget(long heapBytes, long offHeapBytes) {
 
     private static final long MIN_RESPONSE_BYTES = 4 << 20;
 
+    /** Any budget allows this many event loops. */
+    private static final int BASE_EVENT_LOOPS = 8;
+
+    /** Each event loop keeps buffers of its own, which a container with many processors and little memory cannot afford. */
+    private static final long HEAP_BYTES_PER_EVENT_LOOP = 64 << 20;
+
     /**
      * Returns the budget of a server in this JVM.
      *
@@ -193,6 +199,13 @@ public record ResourceBudget(long heapBytes, long offHeapBytes) {
     /** Returns the limit on recent changes, and separately on those of one batch. */
     public long historyBytes() {
         return Math.min(heapBytes / 50, 32 << 20);
+    }
+
+    /** Returns the default number of client event loops. Half of the processors are left to replication, reads and GC. */
+    int eventLoops(int processors) {
+        int affordable =
+                Math.clamp(heapBytes / HEAP_BYTES_PER_EVENT_LOOP, BASE_EVENT_LOOPS, ServerConfig.MAX_EVENT_LOOPS);
+        return Math.clamp(processors / 2, 1, affordable);
     }
 
     /** Returns the size of the parts in which a backup is uploaded. */

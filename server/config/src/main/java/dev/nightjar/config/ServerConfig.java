@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param backup null without {@code --backup-url}
  * @param standby null without {@code --standby-of}
+ * @param eventLoops the number of client event loops, at least 1
  * @param reusePort whether listeners set {@code SO_REUSEPORT}
  * @param maxThrottleDelay maximum delay between slices of deferrable work; zero disables throttling
  */
@@ -34,6 +35,7 @@ public record ServerConfig(
         @Nullable StandbyConfig standby,
         Requests requests,
         ResourceBudget budget,
+        int eventLoops,
         Log log,
         Monitoring monitoring,
         boolean reusePort,
@@ -48,6 +50,9 @@ public record ServerConfig(
      * voters.
      */
     static final int MAX_READ_REPLICAS = 50;
+
+    /** The largest {@code --event-loops}. Each takes three file descriptors at startup, whether or not it is used. */
+    static final int MAX_EVENT_LOOPS = 1024;
 
     /** Builds a configuration from flag names (without dashes) and values. The environment is not consulted. */
     public static ServerConfig of(Map<String, String> flags) throws ConfigException {

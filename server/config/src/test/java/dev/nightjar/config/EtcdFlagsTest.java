@@ -133,6 +133,7 @@ class EtcdFlagsTest {
     private static final List<String> NIGHTJAR_FLAGS = List.of(
             "max-unread-bytes",
             "memory-budget-bytes",
+            "event-loops",
             "enable-console",
             "enable-grpc-reflection",
             "scrub-interval",

@@ -12,13 +12,13 @@ import dev.nightjar.wire.RawHandler;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.function.BiFunction;
-import java.util.function.Supplier;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Injection points for event loops, network, disk, client calls and the clock, used by the test kit.
  *
- * @param loops creates the event loops, which the server then owns
+ * @param loops creates the configured number of event loops, which the server then owns
  * @param network decorates the peer network of the given member
  * @param disk the file systems of the Raft log and the store
  * @param interceptor decorates the handler of each client method, given the method's full name
@@ -27,24 +27,21 @@ import org.jspecify.annotations.Nullable;
  * @param commandLine what {@code /debug/vars} shows; empty in an embedded server, which must not expose its host's arguments
  */
 public record ServerEnvironment(
-        Supplier<EventLoops> loops,
+        IntFunction<EventLoops> loops,
         BiFunction<MemberId, PeerNetwork, PeerNetwork> network,
         MemberDisk disk,
         BiFunction<String, RawHandler, RawHandler> interceptor,
         @Nullable String rootToken,
         InstantSource clock,
         List<String> commandLine) {
-    private static final int MAX_LOOPS = 8;
 
     /** The production environment. */
-    static final ServerEnvironment DEFAULT = new ServerEnvironment(
-            () -> EventLoops.create(Math.clamp(Runtime.getRuntime().availableProcessors() / 2, 1, MAX_LOOPS)),
-            (self, network) -> network,
-            MemberDisk.REAL);
+    static final ServerEnvironment DEFAULT =
+            new ServerEnvironment(EventLoops::create, (self, network) -> network, MemberDisk.REAL);
 
     /** Creates an environment that does not intercept calls. */
     public ServerEnvironment(
-            Supplier<EventLoops> loops, BiFunction<MemberId, PeerNetwork, PeerNetwork> network, MemberDisk disk) {
+            IntFunction<EventLoops> loops, BiFunction<MemberId, PeerNetwork, PeerNetwork> network, MemberDisk disk) {
         this(loops, network, disk, (_, handler) -> handler, null, InstantSource.system(), List.of());
     }
 

@@ -183,7 +183,7 @@ final class ServerStartup {
         Bootstrap bootstrap = start.bootstrap();
 
         // Start the node and connect it to its peers.
-        EventLoops loops = environment.loops().get();
+        EventLoops loops = environment.loops().apply(config.eventLoops());
         rollback.push(loops::close);
         EventLoops controlLoop = loops.newDedicatedLoop("nightjar-control-loop");
         EventLoop replicationLoop =

@@ -69,7 +69,7 @@ class ThreadFailureTest {
                 "listen-peer-urls",
                 url));
         var environment = new ServerEnvironment(
-                this::newLoops,
+                _ -> newLoops(),
                 (_, network) -> network,
                 new FailingDisk(),
                 (_, handler) -> (call, headers) -> {

@@ -95,6 +95,7 @@ public record ClusterSettings(
                 "initial-advertise-peer-urls", peer,
                 "initial-cluster", withTlsScheme("peer-cert-file", initialCluster),
                 "initial-cluster-state", state));
+        all.putIfAbsent("event-loops", "1");
         try {
             all.put("enable-console", "false"); // the shaded jars lack its files
             return ServerConfig.of(all);

@@ -28,7 +28,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.Function;
-import java.util.function.Supplier;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -152,8 +152,8 @@ public final class LocalMember {
             kill(); // cleans up after a server that has failed
         }
         CompletableFuture<EventLoops> loops = new CompletableFuture<>(); // created and closed by the server
-        Supplier<EventLoops> loopFactory = () -> {
-            loops.complete(EventLoops.create(1));
+        IntFunction<EventLoops> loopFactory = count -> {
+            loops.complete(EventLoops.create(count));
             return loops.join();
         };
         NetworkInterceptor network = new NetworkInterceptor(firewall, index);

@@ -111,7 +111,7 @@ final class FuzzedServer {
         var hasPeers = new AtomicBoolean();
         Map<PeerChannel, PeerNetwork.PeerHandler> handlers = new ConcurrentHashMap<>();
         var surroundings = new ServerEnvironment(
-                () -> EventLoops.create(1),
+                _ -> EventLoops.create(1),
                 (_, network) -> new InboundOnly(network, hasPeers, handlers),
                 MemberDisk.REAL);
         NightjarServer server = NightjarServer.start(config, new Metrics(), surroundings);
