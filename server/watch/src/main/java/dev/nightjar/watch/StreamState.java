@@ -11,10 +11,8 @@ import dev.nightjar.watch.model.WatchLimits;
 import dev.nightjar.watch.model.WatcherState;
 import dev.nightjar.watch.stats.WatchStats.StreamInfo;
 import java.util.LinkedHashSet;
-import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.SequencedSet;
-import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -75,9 +73,7 @@ final class StreamState {
     /** IDs canceled by compaction, oldest first. Clients cancel them again and expect a response. Allocated lazily. */
     private @Nullable SequencedSet<Long> compactedIds;
 
-    /** Synced watchers that have responses left in the current dispatch round, by the revision of the next one. */
-    private final NavigableMap<Long, Watcher.Queue> pending = new TreeMap<>();
-
+    private final PendingWatchers pending = new PendingWatchers();
     private final ResponseQueue sendQueue;
     private final Watcher.Queue victims = new Watcher.Queue();
     private final Watcher.Queue oversized = new Watcher.Queue();
@@ -202,7 +198,7 @@ final class StreamState {
     // ---- The current dispatch round
 
     void addPending(Watcher watcher, long revision) {
-        pending.computeIfAbsent(revision, _ -> new Watcher.Queue()).add(watcher);
+        pending.add(watcher, revision);
     }
 
     boolean hasPending() {
@@ -211,12 +207,7 @@ final class StreamState {
 
     /** Removes the watcher whose response has the lowest revision. */
     Watcher removePending() {
-        Watcher.Queue first = pending.firstEntry().getValue();
-        Watcher watcher = first.remove();
-        if (first.isEmpty()) {
-            pending.pollFirstEntry();
-        }
-        return watcher;
+        return pending.remove();
     }
 
     // ---- The backlog

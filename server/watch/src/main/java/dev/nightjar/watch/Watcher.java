@@ -235,7 +235,7 @@ final class Watcher extends WatchedRange.Member<Watcher> {
      * An intrusive FIFO queue, so a watcher can be in only one at a time. A watcher that is closed stays queued;
      * consumers must check the state.
      */
-    static final class Queue {
+    static class Queue {
 
         private @Nullable Watcher head;
         private @Nullable Watcher tail;

@@ -13,7 +13,6 @@ import dev.nightjar.services.Authorization.Permit;
 import dev.nightjar.services.ProtoEncoding;
 import dev.nightjar.services.RequestObserver;
 import dev.nightjar.services.Statuses;
-import dev.nightjar.services.watch.WatchEncoder.EventHead;
 import dev.nightjar.services.watch.WatchEncoder.Flags;
 import dev.nightjar.services.watch.WatchEncoder.ResponseBuffer;
 import dev.nightjar.state.ApiError;
@@ -104,8 +103,6 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
 
     private boolean closed;
     private int requestsWhileBlocked;
-    private long headerRevision;
-    private @Nullable EventHead head;
 
     /**
      * A response that is being sent in chunks, each a fragment or a part of one message. Nothing else is sent
@@ -114,9 +111,9 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
      * @param permitted false if the chunks are dropped
      */
     private record ChunkedEvents(
-            long watchId, EventHead head, boolean fragment, int eventBytes, boolean permitted, boolean started) {
+            long watchId, long revision, boolean fragment, int eventBytes, boolean permitted, boolean started) {
         ChunkedEvents asStarted() {
-            return new ChunkedEvents(watchId, head, fragment, eventBytes, permitted, true);
+            return new ChunkedEvents(watchId, revision, fragment, eventBytes, permitted, true);
         }
     }
 
@@ -377,20 +374,10 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
             return;
         }
         ResponseBuffer buffer = buffer();
-        encoder.writeEvents(buffer, watchId, head(headerRevision), batch, fragment);
+        encoder.writeEvents(buffer, watchId, headerRevision, batch, fragment);
         if (buffer.length() >= FLUSH_BYTES) {
             flush(); // so that the connection's other streams see the reduced capacity at once
         }
-    }
-
-    private EventHead head(long revision) {
-        EventHead current = head;
-        if (current == null || revision != headerRevision) {
-            headerRevision = revision;
-            current = encoder.head(revision);
-            head = current;
-        }
-        return current;
     }
 
     @Override
@@ -405,7 +392,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
         checkPermit();
         flush();
         chunked = new ChunkedEvents(
-                watchId, head(headerRevision), fragment, Math.toIntExact(eventBytes), isPermitted(watchId), false);
+                watchId, headerRevision, fragment, Math.toIntExact(eventBytes), isPermitted(watchId), false);
     }
 
     @Override
@@ -423,12 +410,12 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
         ChunkedEvents current = Objects.requireNonNull(chunked);
         if (current.permitted && current.fragment) {
             flush();
-            encoder.writeEvents(buffer(), current.watchId, current.head, batch, !last);
+            encoder.writeEvents(buffer(), current.watchId, current.revision, batch, !last);
             send(drain(Objects.requireNonNull(out)));
         } else if (current.permitted) {
-            ByteBuf part = call.buffer(EventHead.MAX_BYTES + Math.toIntExact(batch.encodedBytes()));
+            ByteBuf part = call.buffer(WatchEncoder.MAX_HEAD_BYTES + Math.toIntExact(batch.encodedBytes()));
             if (!current.started) {
-                encoder.writeHead(part, current.watchId, current.head, current.eventBytes);
+                encoder.writeHead(part, current.watchId, current.revision, current.eventBytes);
                 if (meter != null) {
                     meter.accept(part.slice().skipBytes(ProtoEncoding.PREFIX_BYTES));
                 }

@@ -15,15 +15,25 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Encodes WatchResponses without intermediate objects. Stored key-values are already in wire format, so a response is a
- * copy of its {@link EventHead} and its events into a {@link ResponseBuffer}. Thread-safe.
+ * Encodes WatchResponses without intermediate objects. Stored key-values are already in wire format, so a response with
+ * events is assembled in a {@link ResponseBuffer} by copying. Thread-safe.
+ *
+ * <pre>
+ *   flag, length | header field | watch id, fragment | events
+ *   &lt;----------------- head -----------------------&gt;
+ * </pre>
  */
 final class WatchEncoder {
+    /** Maximum size of what precedes the events of a response. */
+    static final int MAX_HEAD_BYTES =
+            ProtoEncoding.PREFIX_BYTES + HeaderWriter.MAX_BYTES + 1 + ProtoEncoding.MAX_VARINT_BYTES + 2;
+
     private static final int TAG_WATCH_ID = 0x10;
     private static final int TAG_CREATED = 0x18;
     private static final int TAG_CANCELED = 0x20;
     private static final int TAG_COMPACT_REVISION = 0x28;
     private static final int TAG_CANCEL_REASON = 0x32;
+    private static final int TAG_FRAGMENT = 0x38;
     private static final int TAG_EVENT = 0x5a;
     private static final int TAG_EVENT_TYPE = 0x08;
     private static final int TAG_EVENT_KV = 0x12;
@@ -75,7 +85,7 @@ final class WatchEncoder {
     void writeControl(ResponseBuffer out, long watchId, long revision, Flags flags) {
         byte[] reason = flags.reason.getBytes(StandardCharsets.UTF_8);
         byte[] bytes = out.ensureWritable(MAX_CONTROL_BYTES + reason.length);
-        int end = headers.put(bytes, out.length() + ProtoEncoding.PREFIX_BYTES, revision);
+        int end = out.putHeader(headers, revision);
         end = ProtoEncoding.putVarintField(bytes, end, TAG_WATCH_ID, watchId);
         end = ProtoEncoding.putVarintField(bytes, end, TAG_CREATED, flags.created ? 1 : 0);
         end = ProtoEncoding.putVarintField(bytes, end, TAG_CANCELED, flags.canceled ? 1 : 0);
@@ -87,16 +97,11 @@ final class WatchEncoder {
         out.add(end);
     }
 
-    /** Returns the reusable head of event responses with the given header revision. */
-    EventHead head(long revision) {
-        return new EventHead(headers, revision);
-    }
-
     /** Appends a response with events. */
-    void writeEvents(ResponseBuffer out, long watchId, EventHead head, EventBatch batch, boolean fragment) {
+    void writeEvents(ResponseBuffer out, long watchId, long revision, EventBatch batch, boolean fragment) {
         int eventBytes = Math.toIntExact(batch.encodedBytes());
-        byte[] bytes = out.ensureWritable(Math.addExact(EventHead.MAX_BYTES, eventBytes));
-        int begin = head.put(bytes, out.length(), watchId, fragment, eventBytes);
+        byte[] bytes = out.ensureWritable(Math.addExact(MAX_HEAD_BYTES, eventBytes));
+        int begin = endHead(bytes, out.length(), out.putHeader(headers, revision), watchId, fragment, eventBytes);
         byte[] cached = batch.encoded();
         if (cached != null) {
             System.arraycopy(cached, 0, bytes, begin, eventBytes);
@@ -110,9 +115,18 @@ final class WatchEncoder {
     }
 
     /** Writes the head of a response whose events, of the given total size, follow in chunks. */
-    void writeHead(ByteBuf out, long watchId, EventHead head, int eventBytes) {
-        byte[] bytes = new byte[EventHead.MAX_BYTES];
-        out.writeBytes(bytes, 0, head.put(bytes, 0, watchId, false, eventBytes));
+    void writeHead(ByteBuf out, long watchId, long revision, int eventBytes) {
+        byte[] bytes = new byte[MAX_HEAD_BYTES];
+        int headerEnd = headers.put(bytes, ProtoEncoding.PREFIX_BYTES, revision);
+        out.writeBytes(bytes, 0, endHead(bytes, 0, headerEnd, watchId, false, eventBytes));
+    }
+
+    /** Completes the head that begins at {@code start} and has its header field, and returns the next offset. */
+    private static int endHead(byte[] out, int start, int headerEnd, long watchId, boolean fragment, int eventBytes) {
+        int end = ProtoEncoding.putVarintField(out, headerEnd, TAG_WATCH_ID, watchId);
+        end = ProtoEncoding.putVarintField(out, end, TAG_FRAGMENT, fragment ? 1 : 0);
+        ProtoEncoding.setPrefix(out, start, end + eventBytes);
+        return end;
     }
 
     /** Returns only the encoded events. */
@@ -150,37 +164,6 @@ final class WatchEncoder {
     }
 
     /**
-     * The bytes that precede the events of a WatchResponse. The header is encoded once for all responses of a stream at
-     * one revision; only the watch ID and the length differ between watchers. Immutable.
-     *
-     * <pre>
-     *   flag, length | header field | watch id, fragment
-     *   5 bytes      | fixed        | variable
-     * </pre>
-     */
-    static final class EventHead {
-        static final int MAX_BYTES =
-                ProtoEncoding.PREFIX_BYTES + HeaderWriter.MAX_BYTES + 1 + ProtoEncoding.MAX_VARINT_BYTES + 2;
-        private static final int TAG_FRAGMENT = 0x38;
-
-        private final byte[] fixed = new byte[ProtoEncoding.PREFIX_BYTES + HeaderWriter.MAX_BYTES];
-        private final int fixedBytes;
-
-        EventHead(HeaderWriter headers, long revision) {
-            fixedBytes = headers.put(fixed, ProtoEncoding.PREFIX_BYTES, revision);
-        }
-
-        /** Writes the head of a response with events of the given size, and returns the next offset. */
-        int put(byte[] out, int offset, long watchId, boolean fragment, int eventBytes) {
-            System.arraycopy(fixed, 0, out, offset, fixedBytes);
-            int end = ProtoEncoding.putVarintField(out, offset + fixedBytes, TAG_WATCH_ID, watchId);
-            end = ProtoEncoding.putVarintField(out, end, TAG_FRAGMENT, fragment ? 1 : 0);
-            ProtoEncoding.setPrefix(out, offset, end + eventBytes);
-            return end;
-        }
-    }
-
-    /**
      * Collects the responses of one stream in a dispatch round. Appending to an array is cheaper than to a
      * {@link ByteBuf}, which then receives them all in one copy. Not thread-safe.
      */
@@ -194,12 +177,33 @@ final class WatchEncoder {
         private int length;
         private int messages;
 
+        // The last header field that was encoded into the array. It is valid while the buffer has messages.
+        private long headerRevision;
+        private int headerOffset;
+        private int headerBytes;
+
         /** Returns the array, grown to have the given free space after {@link #length}. */
         byte[] ensureWritable(int minWritableBytes) {
             if (bytes.length - length < minWritableBytes) {
                 bytes = Arrays.copyOf(bytes, Math.max(2 * bytes.length, Math.addExact(length, minWritableBytes)));
             }
             return bytes;
+        }
+
+        /**
+         * Writes the header field of the next message, and returns the next offset. The responses of one revision have the
+         * same header, so it is encoded for the first and copied for the others.
+         */
+        private int putHeader(HeaderWriter headers, long revision) {
+            int offset = length + ProtoEncoding.PREFIX_BYTES;
+            if (messages > 0 && revision == headerRevision) {
+                System.arraycopy(bytes, headerOffset, bytes, offset, headerBytes);
+            } else {
+                headerRevision = revision;
+                headerOffset = offset;
+                headerBytes = headers.put(bytes, offset, revision) - offset;
+            }
+            return offset + headerBytes;
         }
 
         int length() {

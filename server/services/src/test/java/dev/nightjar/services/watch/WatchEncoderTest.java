@@ -17,7 +17,6 @@ import dev.nightjar.proto.mvccpb.KeyValue;
 import dev.nightjar.services.FakeCall;
 import dev.nightjar.services.HeaderWriter;
 import dev.nightjar.services.ProtoEncoding;
-import dev.nightjar.services.watch.WatchEncoder.EventHead;
 import dev.nightjar.services.watch.WatchEncoder.Flags;
 import dev.nightjar.services.watch.WatchEncoder.ResponseBuffer;
 import dev.nightjar.watch.WatchEnvironment;
@@ -39,6 +38,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -95,6 +95,29 @@ final class WatchEncoderTest {
         assertThat(out.length()).isEqualTo(ProtoEncoding.PREFIX_BYTES + encoder.headerBytes(300));
     }
 
+    @Test
+    void responses_in_one_buffer_have_their_own_revisions_and_a_reused_buffer_has_the_current_term() throws Exception {
+        AtomicLong term = new AtomicLong();
+        WatchEncoder changing = new WatchEncoder(new HeaderWriter(1, 2, term::get));
+        ResponseBuffer.Pool pool = new ResponseBuffer.Pool();
+        long[] revisions = {7, 7, 300, 300, 0, 7};
+        while (term.incrementAndGet() <= 2) {
+            ResponseBuffer out = pool.acquire();
+            for (long revision : revisions) {
+                changing.writeControl(out, 1, revision, Flags.PROGRESS);
+            }
+            ByteBuf bytes = written(out);
+            pool.release(out);
+            for (long revision : revisions) {
+                ByteBuf message = bytes.readSlice(bytes.skipBytes(1).readInt());
+                assertThat(WatchResponse.parseFrom(message.nioBuffer()).getHeader())
+                        .isEqualTo(header(revision).toBuilder()
+                                .setRaftTerm(term.get())
+                                .build());
+            }
+        }
+    }
+
     /** Watch IDs with encodings of different lengths. */
     private static final long[] IDS = {1, 0, 300, Long.MAX_VALUE, 1};
 
@@ -138,15 +161,14 @@ final class WatchEncoderTest {
         @Override
         public void events(long watchId, long headerRevision, EventBatch batch, boolean fragment) {
             sizes.add(batch.encodedBytes());
-            EventHead head = encoder.head(headerRevision);
             for (int i = 0; i < IDS.length; i++) {
                 ResponseBuffer out = new ResponseBuffer();
-                encoder.writeEvents(out, IDS[i], head, batch, i == 3);
+                encoder.writeEvents(out, IDS[i], headerRevision, batch, i == 3);
                 encoded.add(written(out));
 
                 if (i != 3) {
                     ByteBuf parts = Unpooled.buffer();
-                    encoder.writeHead(parts, IDS[i], head, Math.toIntExact(batch.encodedBytes()));
+                    encoder.writeHead(parts, IDS[i], headerRevision, Math.toIntExact(batch.encodedBytes()));
                     parts.writeBytes(encoder.encodeEvents(batch));
                     assertThat(parts).isEqualTo(encoded.getLast());
                 }
