@@ -22,6 +22,7 @@ import io.netty.buffer.ByteBufInputStream;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.Reader;
+import java.io.StringReader;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.Executor;
@@ -360,9 +361,10 @@ final class JsonRequestReader implements RequestReservation.Receiver {
 
     private Message parse(ByteBuf json) throws StatusException {
         Message.Builder request = route.requestPrototype().newBuilderForType();
+        Supplier<Reader> text = readers(json);
         try {
-            checkSyntax(json);
-            PARSER.merge(reader(json), request);
+            checkSyntax(text.get());
+            PARSER.merge(text.get(), request);
         } catch (IOException e) {
             throw Status.INVALID_ARGUMENT
                     .withDescription("malformed request: " + reason(e))
@@ -376,8 +378,8 @@ final class JsonRequestReader implements RequestReservation.Receiver {
      * {@link JsonFormat} also accepts comments, other quotes and other separators, which would hide any number of
      * values from the limit in {@link JsonObjectSplitter}. This pass builds no tree.
      */
-    private static void checkSyntax(ByteBuf json) throws IOException {
-        JsonReader strict = new JsonReader(reader(json));
+    private static void checkSyntax(Reader json) throws IOException {
+        JsonReader strict = new JsonReader(json);
         strict.setStrictness(Strictness.STRICT);
         try {
             strict.skipValue();
@@ -387,8 +389,16 @@ final class JsonRequestReader implements RequestReservation.Receiver {
         }
     }
 
-    private static Reader reader(ByteBuf json) {
-        return new InputStreamReader(new ByteBufInputStream(json.duplicate()), StandardCharsets.UTF_8);
+    /**
+     * Returns a source of readers of a request. A decoding reader allocates 8 KiB, so a small request is decoded once, into a
+     * string. A large one has no memory reserved for such a copy.
+     */
+    private static Supplier<Reader> readers(ByteBuf json) {
+        if (json.readableBytes() > MAX_INLINE_BYTES) {
+            return () -> new InputStreamReader(new ByteBufInputStream(json.duplicate()), StandardCharsets.UTF_8);
+        }
+        String text = json.toString(StandardCharsets.UTF_8);
+        return () -> new StringReader(text);
     }
 
     /** Returns the first line of the root cause's message, truncated. */

@@ -33,12 +33,17 @@ import org.jspecify.annotations.Nullable;
  */
 final class JsonResponseEncoder {
 
+    /** The length of the longest 64-bit integer, signed or unsigned, with quotes. */
+    private static final int MAX_INTEGER_BYTES = 22;
+
     private final Descriptor type;
     private final Envelope envelope;
     private final BytesEncoding bytesEncoding;
 
     /** The messages being converted, innermost first. */
     private final ArrayDeque<MessageState> stack = new ArrayDeque<>();
+
+    private final byte[] integerText = new byte[MAX_INTEGER_BYTES];
 
     /** The string or bytes field being converted. */
     private @Nullable FieldDescriptor currentField;
@@ -203,7 +208,7 @@ final class JsonResponseEncoder {
             default -> {
                 if (present) {
                     writeName(message, field, out);
-                    writeAscii(out, number(field, value));
+                    writeNumber(field, value, out);
                 }
             }
         }
@@ -238,18 +243,45 @@ final class JsonResponseEncoder {
     }
 
     /** 64-bit integers are written as strings, because JavaScript would round them. */
-    private static String number(FieldDescriptor field, long value) {
-        return switch (field.getType()) {
-            case BOOL -> value == 0 ? "false" : "true";
-            case INT32, UINT32 -> Long.toString(value);
-            case INT64 -> '"' + Long.toString(value) + '"';
-            case UINT64 -> '"' + Long.toUnsignedString(value) + '"';
+    private void writeNumber(FieldDescriptor field, long value, ByteBuf out) {
+        switch (field.getType()) {
+            case BOOL -> writeAscii(out, value == 0 ? "false" : "true");
+            case INT32, UINT32 -> writeInteger(value, true, false, out);
+            case INT64 -> writeInteger(value, true, true, out);
+            case UINT64 -> writeInteger(value, false, true, out);
             case ENUM -> {
                 EnumValueDescriptor constant = field.getEnumType().findValueByNumber((int) value);
-                yield constant == null ? Long.toString(value) : '"' + constant.getName() + '"';
+                if (constant == null) {
+                    writeInteger(value, true, false, out);
+                } else {
+                    writeAscii(out.writeByte('"'), constant.getName());
+                    out.writeByte('"');
+                }
             }
             default -> throw new IllegalStateException("no JSON for " + field.getFullName());
-        };
+        }
+    }
+
+    /** Formats an integer from its last digit, without allocating: a response has several for each key. */
+    private void writeInteger(long value, boolean signed, boolean quoted, ByteBuf out) {
+        boolean negative = signed && value < 0;
+        long remaining = negative ? -value : value; // unsigned, so that Long.MIN_VALUE is its own magnitude
+        int start = MAX_INTEGER_BYTES;
+        if (quoted) {
+            integerText[--start] = '"';
+        }
+        do {
+            long quotient = Long.divideUnsigned(remaining, 10);
+            integerText[--start] = (byte) ('0' + remaining - 10 * quotient);
+            remaining = quotient;
+        } while (remaining != 0);
+        if (negative) {
+            integerText[--start] = '-';
+        }
+        if (quoted) {
+            integerText[--start] = '"';
+        }
+        out.writeBytes(integerText, start, MAX_INTEGER_BYTES - start);
     }
 
     private boolean writeFieldContent(FieldDescriptor field, ByteBuf in, ByteBuf out) {

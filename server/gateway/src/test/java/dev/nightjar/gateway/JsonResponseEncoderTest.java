@@ -24,6 +24,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class JsonResponseEncoderTest {
     private static final RangeResponse THREE = RangeResponse.newBuilder()
@@ -92,6 +94,21 @@ class JsonResponseEncoderTest {
         encoder.write(in.readSlice(1000), out);
         assertThat(out.toString(StandardCharsets.UTF_8)).contains("\"value\":\"" + "A".repeat(1000));
         assertThat(encoder.isInMessage()).isTrue();
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {1, 9, 10, -1, -10, Long.MAX_VALUE, Long.MIN_VALUE})
+    void integers_are_written_with_or_without_a_sign_as_their_type_says(long value) {
+        ByteBuf out = Unpooled.buffer();
+        new JsonResponseEncoder(ResponseHeader.getDescriptor(), "", "")
+                .write(
+                        framed(ResponseHeader.newBuilder()
+                                .setClusterId(value)
+                                .setRevision(value)
+                                .build()),
+                        out);
+        assertThat(out.toString(StandardCharsets.UTF_8))
+                .isEqualTo("{\"cluster_id\":\"" + Long.toUnsignedString(value) + "\",\"revision\":\"" + value + "\"}");
     }
 
     /** Builds a message with every field set to an edge case, and three elements in repeated fields. */
