@@ -34,6 +34,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Flushes are coalesced. Frames written while inbound data is being processed are flushed by {@code
  * channelReadComplete}; all others by one task that the first write schedules. Once {@link #EARLY_FLUSH_BYTES} have
  * accumulated, they are flushed immediately.
+ *
+ * <p>Data is queued in Netty's flow controller, except for small messages of a stream that need not wait. Those go to the
+ * {@link DataFrameBatcher}.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 final class ConnectionWriter {
@@ -56,6 +59,7 @@ final class ConnectionWriter {
     private final Http2ConnectionHandler codec;
     private final Supplier<ChannelHandlerContext> context;
     private final QuotaByteDistributor distributor;
+    private final DataFrameBatcher batcher;
     private final ResponseLimiter limiter;
     private final KeepAliveManager.Enforcer enforcer;
     private final PingAcknowledger pingAcks;
@@ -65,6 +69,7 @@ final class ConnectionWriter {
     private boolean corked;
     private boolean flushScheduled;
     private boolean nextRoundScheduled;
+    private boolean batchedSinceFlush;
     private int unflushedBytes;
     private int waitingStreams;
     private int unacknowledgedSettings = 1;
@@ -77,12 +82,14 @@ final class ConnectionWriter {
             Http2ConnectionHandler codec,
             Supplier<ChannelHandlerContext> context,
             QuotaByteDistributor distributor,
+            DataFrameBatcher batcher,
             ResponseLimiter limiter,
             KeepAliveManager.Enforcer enforcer) {
         this.connection = connection;
         this.codec = codec;
         this.context = context;
         this.distributor = distributor;
+        this.batcher = batcher;
         this.limiter = limiter;
         this.enforcer = enforcer;
         pingAcks = new PingAcknowledger(connection.eventLoop(), this::writePingAck, this::flush);
@@ -106,6 +113,11 @@ final class ConnectionWriter {
     /** Takes ownership of {@code data}. {@code owner} is notified when it was written or discarded. */
     void writeData(Http2Stream stream, ByteBuf data, boolean endOfStream, ServerStream owner) {
         int bytes = data.readableBytes();
+        if (!endOfStream && canBatch(stream, bytes)) {
+            batcher.add(stream.id(), data, owner);
+            onBatched(stream, bytes);
+            return;
+        }
         var promise = new DataPromise(owner, bytes);
         limiter.onQueued(bytes);
         codec.encoder().writeData(ctx(), stream.id(), data, 0, endOfStream, promise);
@@ -113,6 +125,36 @@ final class ConnectionWriter {
         if (endOfStream) {
             resetWhenWritten(stream, promise);
         }
+    }
+
+    /**
+     * Returns whether data is small, and the flow controller would pass all of it without overtaking anything. A corked
+     * write is a response between its headers and trailers, which would be alone in its batch.
+     */
+    private boolean canBatch(Http2Stream stream, int bytes) {
+        return !corked
+                && bytes <= DataFrameBatcher.MAX_PAYLOAD_BYTES
+                && limiter.queuedBytes() == batcher.unsentBytes()
+                && stream.state().localSideOpen()
+                && !stream.isResetSent()
+                && bytes <= Math.min(codec.encoder().flowController().windowSize(stream), connectionWindow())
+                && distributor.hasQuota(bytes)
+                && connection.channel().isWritable();
+    }
+
+    /** Charges the quota and both send windows, as the flow controller does for the data that it passes. */
+    private void onBatched(Http2Stream stream, int bytes) {
+        distributor.onWrite(stream, bytes);
+        try {
+            codec.encoder().flowController().incrementWindowSize(stream, -bytes);
+            codec.encoder()
+                    .flowController()
+                    .incrementWindowSize(codec.connection().connectionStream(), -bytes);
+        } catch (Http2Exception e) {
+            codec.onError(ctx(), true, e);
+        }
+        batchedSinceFlush = true;
+        onWrite(bytes);
     }
 
     /** Stops a client that is still sending after the response is complete (RFC 9113, section 8.1). */
@@ -304,7 +346,8 @@ final class ConnectionWriter {
     }
 
     void afterFlush(int windowBefore) {
-        if (connectionWindow() < windowBefore) {
+        if (batchedSinceFlush || connectionWindow() < windowBefore) {
+            batchedSinceFlush = false;
             enforcer.reset(); // clients send BDP pings throughout a response that takes many flushes
             lastDataNanos = System.nanoTime();
         }

@@ -108,6 +108,7 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
     private final ResponseLimiter limiter;
     private final KeepAliveManager keepAlive;
     private final KeepAliveManager.Enforcer enforcer;
+    private final DataFrameBatcher batcher;
     private final ConnectionWriter writer;
     private final TimeSlicedQueue.Group<ServerStream> timeSlices;
     private @Nullable ChannelHandlerContext context;
@@ -135,7 +136,8 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
                 ? KeepAliveManager.Enforcer.withPolicy(
                         connection.config().limits().keepaliveMinTime())
                 : KeepAliveManager.Enforcer.withoutPolicy();
-        writer = new ConnectionWriter(connection, this, this::ctx, distributor, limiter, enforcer);
+        batcher = new DataFrameBatcher(limiter);
+        writer = new ConnectionWriter(connection, this, this::ctx, distributor, batcher, limiter, enforcer);
         timeSlices = TIME_SLICES.newGroup(connection.eventLoop(), stream -> {
             stream.listener().onTimeSlice();
             chargeBuffers(); // the call may have queued a response
@@ -164,6 +166,7 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) throws Exception {
         context = ctx;
+        ctx.pipeline().addBefore(ctx.name(), null, batcher);
         super.handlerAdded(ctx);
         Http2Stream connectionStream = connection().connectionStream();
         int window = decoder().flowController().windowSize(connectionStream);

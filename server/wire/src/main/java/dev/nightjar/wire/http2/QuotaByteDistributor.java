@@ -55,6 +55,17 @@ final class QuotaByteDistributor implements StreamByteDistributor {
         return exhausted;
     }
 
+    /** Returns whether this many bytes may still be written in the current round. */
+    boolean hasQuota(int bytes) {
+        return bytes <= remainingBytes;
+    }
+
+    /** Counts bytes that have passed flow control. */
+    void onWrite(Http2Stream stream, int bytes) {
+        remainingBytes -= bytes;
+        listener.write(stream, bytes);
+    }
+
     @Override
     public void updateStreamableBytes(StreamState state) {
         delegate.updateStreamableBytes(state);
@@ -74,8 +85,7 @@ final class QuotaByteDistributor implements StreamByteDistributor {
     }
 
     private void writeCounted(Http2Stream stream, int bytes) {
-        remainingBytes -= bytes;
-        listener.write(stream, bytes);
+        onWrite(stream, bytes);
         Objects.requireNonNull(target).write(stream, bytes);
     }
 }
