@@ -431,10 +431,30 @@ final class GrpcCall extends AbstractCall
     public void sendAndFinish(ByteBuf framedMessage) {
         stream.cork();
         try {
-            RawCall.super.sendAndFinish(framedMessage);
+            if (!trySendWhole(framedMessage)) {
+                RawCall.super.sendAndFinish(framedMessage);
+            }
         } finally {
             stream.uncork();
         }
+    }
+
+    private boolean trySendWhole(ByteBuf framedMessage) {
+        int bytes = framedMessage.readableBytes() - MessageDeframer.PREFIX_BYTES;
+        if (!isOpen()
+                || !halfClosed
+                || headersSent
+                || gzip
+                || !stream.tryWriteResponse(
+                        GrpcHeaders.RESPONSE_HEADERS, framedMessage, GrpcHeaders.trailers(Status.OK))) {
+            return false;
+        }
+        config.observer().messagesSent(fullMethod, 1, bytes);
+        request.release();
+        if (isOpen()) { // a failed write has closed it
+            close(Status.OK);
+        }
+        return true;
     }
 
     private void writeTrailers(Status status) {

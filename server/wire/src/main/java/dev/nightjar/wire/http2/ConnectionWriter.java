@@ -3,6 +3,10 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 package dev.nightjar.wire.http2;
+import io.netty.handler.codec.http2.Http2HeadersEncoder;
+import dev.nightjar.base.Supervisor;
+import org.slf4j.LoggerFactory;
+import org.slf4j.Logger;
 
 import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.transport.Connection;
@@ -36,12 +40,16 @@ import org.jspecify.annotations.Nullable;
  * accumulated, they are flushed immediately.
  *
  * <p>Data is queued in Netty's flow controller, except for small messages of a stream that need not wait. Those go to the
- * {@link DataFrameBatcher}.
+ * {@link FrameBatcher}.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 final class ConnectionWriter {
     /** Flushing this much immediately copies it to the socket while it is still in the CPU cache. */
     static final int EARLY_FLUSH_BYTES = 32 * 1024;
+
+    private static final Logger LOG = LoggerFactory.getLogger(ConnectionWriter.class);
+
+    private static final int USUAL_HEADER_LIST_BYTES = 256;
 
     /** A client counts as reading for this long after it has accepted data. */
     private static final long ACTIVE_NANOS = TimeUnit.SECONDS.toNanos(5);
@@ -59,7 +67,7 @@ final class ConnectionWriter {
     private final Http2ConnectionHandler codec;
     private final Supplier<ChannelHandlerContext> context;
     private final QuotaByteDistributor distributor;
-    private final DataFrameBatcher batcher;
+    private final FrameBatcher batcher;
     private final ResponseLimiter limiter;
     private final KeepAliveManager.Enforcer enforcer;
     private final PingAcknowledger pingAcks;
@@ -82,7 +90,7 @@ final class ConnectionWriter {
             Http2ConnectionHandler codec,
             Supplier<ChannelHandlerContext> context,
             QuotaByteDistributor distributor,
-            DataFrameBatcher batcher,
+            FrameBatcher batcher,
             ResponseLimiter limiter,
             KeepAliveManager.Enforcer enforcer) {
         this.connection = connection;
@@ -128,12 +136,40 @@ final class ConnectionWriter {
     }
 
     /**
-     * Returns whether data is small, and the flow controller would pass all of it without overtaking anything. A corked
-     * write is a response between its headers and trailers, which would be alone in its batch.
+     * Writes the headers, the only message and the trailers of a response, for which {@link #canBatch} must hold. Takes
+     * ownership of {@code data}. Once it is sent, {@code owner} must call {@link #closeLocal}.
      */
-    private boolean canBatch(Http2Stream stream, int bytes) {
-        return !corked
-                && bytes <= DataFrameBatcher.MAX_PAYLOAD_BYTES
+    void writeResponse(Http2Stream stream, Http2Headers headers, ByteBuf data, Http2Headers trailers, ServerStream owner) {
+        int bytes = data.readableBytes();
+        var encoder = (Http2HeadersEncoder) codec.encoder().configuration().headersConfiguration();
+        try {
+            batcher.addHeaders(stream.id(), encoder, headers, false);
+            batcher.add(stream.id(), data.retain(), owner);
+            batcher.addHeaders(stream.id(), encoder, trailers, true);
+        } catch (Http2Exception | RuntimeException | Error e) {
+            Supervisor.reportIfFatal(e);
+            LOG.warn("failed to encode a response on connection {}", connection.channel(), e);
+            connection.abort(); // nothing can follow an incomplete frame
+            return;
+        } finally {
+            data.release();
+        }
+        stream.headersSent(false);
+        onBatched(stream, bytes);
+    }
+
+    /** Returns whether the client accepts the headers of a usual response; the codec resets the stream otherwise. */
+    boolean acceptsUsualHeaders() {
+        return codec.encoder().configuration().headersConfiguration().maxHeaderListSize() >= USUAL_HEADER_LIST_BYTES;
+    }
+
+    void closeLocal(Http2Stream stream) {
+        codec.closeStreamLocal(stream, ctx().newSucceededFuture());
+    }
+
+    /** Returns whether data is small, and the flow controller would pass all of it without overtaking anything. */
+    boolean canBatch(Http2Stream stream, int bytes) {
+        return bytes <= FrameBatcher.MAX_PAYLOAD_BYTES
                 && limiter.queuedBytes() == batcher.unsentBytes()
                 && stream.state().localSideOpen()
                 && !stream.isResetSent()

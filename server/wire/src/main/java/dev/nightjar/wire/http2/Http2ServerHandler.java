@@ -108,7 +108,7 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
     private final ResponseLimiter limiter;
     private final KeepAliveManager keepAlive;
     private final KeepAliveManager.Enforcer enforcer;
-    private final DataFrameBatcher batcher;
+    private final FrameBatcher batcher;
     private final ConnectionWriter writer;
     private final TimeSlicedQueue.Group<ServerStream> timeSlices;
     private @Nullable ChannelHandlerContext context;
@@ -136,7 +136,7 @@ public final class Http2ServerHandler extends Http2ConnectionHandler {
                 ? KeepAliveManager.Enforcer.withPolicy(
                         connection.config().limits().keepaliveMinTime())
                 : KeepAliveManager.Enforcer.withoutPolicy();
-        batcher = new DataFrameBatcher(limiter);
+        batcher = new FrameBatcher(limiter);
         writer = new ConnectionWriter(connection, this, this::ctx, distributor, batcher, limiter, enforcer);
         timeSlices = TIME_SLICES.newGroup(connection.eventLoop(), stream -> {
             stream.listener().onTimeSlice();

@@ -82,6 +82,7 @@ public final class ServerStream implements ResponseLimiter.Caller, CallAccount.O
     private Listener listener = NOOP;
     private boolean open = true;
     private boolean blocked;
+    private boolean closeWhenSent;
     private int maxQueuedBytes;
 
     /** Reserved in the {@link ResponseLimiter} for the response that is being produced. */
@@ -178,6 +179,20 @@ public final class ServerStream implements ResponseLimiter.Caller, CallAccount.O
         if (!endOfStream) {
             isWritable(); // registers the stream for onWritable if this write has filled it
         }
+    }
+
+    /**
+     * Writes a whole response with a few short headers and takes ownership of {@code data}, or returns false if it must
+     * be written frame by frame. The request must have ended, and nothing must have been written.
+     */
+    public boolean tryWriteResponse(Http2Headers headers, ByteBuf data, Http2Headers trailers) {
+        if (!writer.canBatch(stream, data.readableBytes()) || !writer.acceptsUsualHeaders()) {
+            return false;
+        }
+        closeWhenSent = true; // the call stays charged until then
+        memory.onQueued(data.readableBytes());
+        writer.writeResponse(stream, headers, data, trailers, this);
+        return true;
     }
 
     /** Combines the writes until {@link #uncork} into one flush, regardless of their size. */
@@ -288,6 +303,9 @@ public final class ServerStream implements ResponseLimiter.Caller, CallAccount.O
     void onSent(int bytes) {
         memory.onSent(bytes);
         blockedStreams.recheck(this);
+        if (closeWhenSent) {
+            writer.closeLocal(stream);
+        }
     }
 
     private void unblock() {

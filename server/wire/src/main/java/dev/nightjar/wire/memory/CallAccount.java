@@ -271,7 +271,8 @@ public final class CallAccount extends Reservation {
 
     private boolean fitsOrWait(long bytes, Priority priority) {
         Need current = waitingFor;
-        if (pool.required(resource, use, bytes) <= available(priority)) {
+        long availableBytes = available(priority);
+        if (bytes <= availableBytes || pool.required(resource, use, bytes) <= availableBytes) {
             return true;
         }
         if (!closed && (current == null || priority.compareTo(current.priority()) < 0)) {

@@ -25,7 +25,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Small messages bypass Netty's flow controller, and must keep its windows and its order. */
-class DataFrameBatcherTest {
+class FrameBatcherTest {
     private static final int INITIAL_WINDOW = 4; // SETTINGS_INITIAL_WINDOW_SIZE
     private static final int DEFAULT_WINDOW = 65_535;
     private static final int LARGE_WINDOW = 1 << 30;
@@ -85,7 +85,7 @@ class DataFrameBatcherTest {
             onEventLoop(calls.getFirst(), () -> {
                 for (int i = 0; i < 20; i++) {
                     int index = random.nextInt(calls.size());
-                    int size = random.nextInt(16) == 0 ? DataFrameBatcher.MAX_PAYLOAD_BYTES : random.nextInt(600);
+                    int size = random.nextInt(16) == 0 ? FrameBatcher.MAX_PAYLOAD_BYTES : random.nextInt(600);
                     byte[] message = Bytes.random(random, size);
                     sent.get(index).writeBytes(Bytes.framed(message));
                     EchoHandlers.send(calls.get(index), message);
@@ -116,12 +116,12 @@ class DataFrameBatcherTest {
         RawCall call = open(client, 1);
         onEventLoop(call, () -> {
             for (int i = 0; i < 5; i++) {
-                EchoHandlers.send(call, new byte[DataFrameBatcher.MAX_PAYLOAD_BYTES - 5]);
+                EchoHandlers.send(call, new byte[FrameBatcher.MAX_PAYLOAD_BYTES - 5]);
             }
         });
         assertThat(data(client.sync()))
                 .extracting(frame -> frame.payload().length)
-                .containsExactly(H2Client.MAX_FRAME, DataFrameBatcher.MAX_PAYLOAD_BYTES);
+                .containsExactly(H2Client.MAX_FRAME, FrameBatcher.MAX_PAYLOAD_BYTES);
         assertThat(call.eventLoop().submit(call::queuedBytes).get(60, TimeUnit.SECONDS))
                 .isZero();
     }

@@ -3,6 +3,10 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 package dev.nightjar.wire.http2;
+import io.netty.handler.codec.http2.Http2Headers;
+import io.netty.handler.codec.http2.Http2HeadersEncoder;
+import io.netty.handler.codec.http2.Http2Exception;
+import io.netty.handler.codec.http2.Http2Flags;
 
 import dev.nightjar.wire.transport.ResponseLimiter;
 import io.netty.buffer.ByteBuf;
@@ -18,19 +22,22 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Collects small DATA frames of a connection's streams in one buffer. Netty's encoder needs two buffers, three promises
- * and a queue for each frame, which costs more than copying a watch event. Not thread-safe; confined to the event loop.
+ * Collects the small DATA frames of a connection's streams in one buffer, and the HEADERS frames around unary responses. Netty's encoder needs two buffers, three promises
+ * and a queue for each frame, which costs more than copying a small message. Not thread-safe; confined to the event loop.
  *
  * <p>The caller applies flow control. This handler sits between the codec and the socket, and writes its batch before
  * anything that the codec writes, so all frames reach the client in the order in which they were written.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
-final class DataFrameBatcher extends ChannelOutboundHandlerAdapter {
+final class FrameBatcher extends ChannelOutboundHandlerAdapter {
     /** Larger payloads are not worth copying. */
     static final int MAX_PAYLOAD_BYTES = 4 * 1024;
 
     /** The frame size that every client must accept. */
     private static final int MAX_FRAME_BYTES = Http2CodecUtil.MAX_FRAME_SIZE_LOWER_BOUND;
+
+    /** Enough for a usual response; the buffer grows for more. */
+    private static final int MIN_BUFFER_BYTES = 512;
 
     private final ResponseLimiter limiter;
     private @Nullable ChannelHandlerContext context;
@@ -38,7 +45,7 @@ final class DataFrameBatcher extends ChannelOutboundHandlerAdapter {
     private long unsentBytes;
 
     /** @param limiter counts the payloads until they are written to the socket */
-    DataFrameBatcher(ResponseLimiter limiter) {
+    FrameBatcher(ResponseLimiter limiter) {
         this.limiter = limiter;
     }
 
@@ -54,11 +61,7 @@ final class DataFrameBatcher extends ChannelOutboundHandlerAdapter {
     void add(int streamId, ByteBuf payload, ServerStream owner) {
         int bytes = payload.readableBytes();
         try {
-            if (batch == null) {
-                batch = new Batch(
-                        Objects.requireNonNull(context).alloc().ioBuffer(Http2CodecUtil.FRAME_HEADER_LENGTH + bytes));
-            }
-            batch.add(streamId, payload, owner);
+            batchFor(bytes).add(streamId, payload, owner);
         } catch (RuntimeException | Error e) {
             owner.onSent(bytes);
             throw e;
@@ -67,6 +70,32 @@ final class DataFrameBatcher extends ChannelOutboundHandlerAdapter {
         }
         unsentBytes += bytes;
         limiter.onQueued(bytes);
+    }
+
+    /**
+     * Appends a header block that fits one frame. The stream must have no data in this batch before its first block, and
+     * none after its last.
+     *
+     * @param encoder the codec's encoder, whose compression table the client mirrors
+     */
+    void addHeaders(int streamId, Http2HeadersEncoder encoder, Http2Headers headers, boolean endOfStream)
+            throws Http2Exception {
+        ByteBuf frames = batchFor(0).frames;
+        int start = frames.writerIndex();
+        frames.writeMedium(0)
+                .writeByte(Http2FrameTypes.HEADERS)
+                .writeByte(Http2Flags.END_HEADERS | (endOfStream ? Http2Flags.END_STREAM : 0))
+                .writeInt(streamId);
+        encoder.encodeHeaders(streamId, headers, frames);
+        frames.setMedium(start, frames.writerIndex() - start - Http2CodecUtil.FRAME_HEADER_LENGTH);
+    }
+
+    private Batch batchFor(int payloadBytes) {
+        if (batch == null) {
+            int bytes = Math.max(MIN_BUFFER_BYTES, Http2CodecUtil.FRAME_HEADER_LENGTH + payloadBytes);
+            batch = new Batch(Objects.requireNonNull(context).alloc().ioBuffer(bytes));
+        }
+        return batch;
     }
 
     @Override
