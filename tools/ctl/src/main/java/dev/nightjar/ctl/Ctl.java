@@ -10,6 +10,7 @@ import dev.nightjar.cli.UsageErrors;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.connection.CtlException;
+import dev.nightjar.ctl.connection.EventLoops;
 import dev.nightjar.ctl.connection.ExitCode;
 import dev.nightjar.ctl.connection.JavaClient;
 import dev.nightjar.ctl.connection.RpcErrors;
@@ -43,16 +44,26 @@ public final class Ctl {
     private static final List<Logger> SILENCED_LOGGERS =
             List.of(Logger.getLogger("io.grpc"), Logger.getLogger("io.netty"));
 
+    /** The capacity of a pipe on Linux. */
+    private static final int OUTPUT_BUFFER_BYTES = 64 << 10;
+
     private Ctl() {}
 
     /** Runs one command and exits the JVM. */
     public static void main(String[] args) {
+        System.exit(runInProcess(args));
+    }
+
+    /** Runs one command with the streams and the environment of the process, and prepares the JVM for its exit. */
+    static int runInProcess(String[] args) {
         Locale.setDefault(Locale.ROOT);
         // SLF4J has no provider here, so Netty need not spend time looking for one.
         InternalLoggerFactory.setDefaultFactory(JdkLoggerFactory.INSTANCE);
         SILENCED_LOGGERS.forEach(logger -> logger.setLevel(Level.OFF));
         PrintStream out = new PrintStream(
-                new BufferedOutputStream(new FileOutputStream(FileDescriptor.out)), false, StandardCharsets.UTF_8);
+                new BufferedOutputStream(new FileOutputStream(FileDescriptor.out), OUTPUT_BUFFER_BYTES),
+                false,
+                StandardCharsets.UTF_8);
         PrintStream err = Terminal.standardError();
         CompletableFuture<Integer> exitCode = new CompletableFuture<>();
         Console console = new Console(
@@ -68,11 +79,13 @@ public final class Ctl {
                     Runtime.getRuntime().halt(exitCode.join()); // exit with the command's code, not the signal's
                 })));
         try {
-            exitCode.complete(run(RawArguments.recover(args), console));
+            int code = run(RawArguments.recover(args), console);
+            EventLoops.shutdown();
+            exitCode.complete(code);
         } finally {
             exitCode.complete(ExitCode.ERROR.code());
         }
-        System.exit(exitCode.join());
+        return exitCode.join();
     }
 
     /** Runs one command on the calling thread and returns its exit code. */

@@ -26,6 +26,7 @@ import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.AbstractStub;
 import io.grpc.stub.MetadataUtils;
 import io.netty.channel.ChannelOption;
+import io.netty.channel.socket.nio.NioSocketChannel;
 import java.net.InetAddress;
 import java.time.Duration;
 import java.util.Objects;
@@ -198,7 +199,9 @@ public final class Connection implements AutoCloseable {
         Metadata headers = new Metadata();
         headers.put(Metadata.Key.of("client-api-version", Metadata.ASCII_STRING_MARSHALLER), API_VERSION);
         headers.put(Metadata.Key.of("nightjar-warnings", Metadata.ASCII_STRING_MARSHALLER), "true");
-        builder.withOption(
+        builder.eventLoopGroup(EventLoops.group())
+                .channelFactory(NioSocketChannel::new)
+                .withOption(
                         ChannelOption.CONNECT_TIMEOUT_MILLIS,
                         Math.clamp(options.dialTimeout().toMillis(), 1, Integer.MAX_VALUE))
                 .keepAliveTime(options.keepAliveTime().toNanos(), TimeUnit.NANOSECONDS)
