@@ -20,6 +20,9 @@ public final class Quoted {
     }
 
     public static String of(ByteString bytes) {
+        if (isPlainAscii(bytes)) {
+            return '"' + bytes.toString(StandardCharsets.ISO_8859_1) + '"';
+        }
         StringBuilder quoted = new StringBuilder(bytes.size() + 2).append('"');
         for (int index = 0; index < bytes.size(); ) {
             int length = RawText.characterLength(bytes, index);
@@ -33,6 +36,15 @@ public final class Quoted {
             }
         }
         return quoted.append('"').toString();
+    }
+
+    private static boolean isPlainAscii(ByteString bytes) {
+        for (byte b : bytes.toByteArray()) {
+            if (b < ' ' || b > '~' || b == '"' || b == '\\') {
+                return false;
+            }
+        }
+        return true;
     }
 
     /** Quotes bytes that contain spaces or need escapes, so that other clients' keys cannot control the terminal. */

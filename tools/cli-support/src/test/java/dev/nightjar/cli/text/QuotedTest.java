@@ -12,6 +12,15 @@ import org.junit.jupiter.api.Test;
 class QuotedTest {
 
     @Test
+    void only_printable_ascii_without_quotes_and_backslashes_is_unchanged() {
+        assertThat(Quoted.of(" a~")).isEqualTo("\" a~\"");
+        assertThat(Quoted.of("a\"")).isEqualTo("\"a\\\"\"");
+        assertThat(Quoted.of("a\\")).isEqualTo("\"a\\\\\"");
+        assertThat(Quoted.of(bytes('a', 0x1f))).isEqualTo("\"a\\x1f\"");
+        assertThat(Quoted.of(bytes('a', 0x7f))).isEqualTo("\"a\\x7f\"");
+    }
+
+    @Test
     void truncated_utf8_is_escaped() {
         assertThat(Quoted.of(bytes(0xe2, 0x82))).isEqualTo("\"\\xe2\\x82\"");
         assertThat(Quoted.of(bytes(0xf0, 0x9f, 0x90, 0xa6, 0xf0))).isEqualTo("\"🐦\\xf0\"");

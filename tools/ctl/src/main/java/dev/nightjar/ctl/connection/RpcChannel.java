@@ -55,8 +55,11 @@ final class RpcChannel extends Channel {
             "Log",
             "DescribeStandby");
 
-    /** The keys and values of a larger response refer to its bytes, because the heap may not hold them twice. */
-    private static final int MAX_COPIED_BYTES = 32 << 20;
+    /**
+     * The keys and values of a larger response refer to its bytes, because copying takes time and the heap may not hold
+     * them twice. Smaller ones are copied, so that a key from a {@link RangeScanner} does not retain its page.
+     */
+    private static final int MAX_COPIED_BYTES = 16 << 20;
 
     private final EndpointCursor endpoints;
     private final Login login;

@@ -77,7 +77,8 @@ final class JsonEncoder {
 
     /** Writes bytes as a base64 string. */
     void bytes(ByteString bytes) throws IOException {
-        writer.value(Base64.getEncoder().encodeToString(bytes.toByteArray()));
+        // Base64 needs no escapes, so the writer need not search for them.
+        writer.jsonValue('"' + Base64.getEncoder().encodeToString(bytes.toByteArray()) + '"');
     }
 
     /** Writes a string with Go's HTML-safe escaping, which affects fewer characters than Gson's. */

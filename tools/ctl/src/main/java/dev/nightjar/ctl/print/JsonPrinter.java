@@ -21,8 +21,8 @@ import dev.nightjar.proto.v1.DescribeUsageResponse;
 import dev.nightjar.proto.v1.ListWatchersResponse;
 import dev.nightjar.proto.v1.SubscribeResponse;
 import java.io.IOException;
-import java.io.StringWriter;
 import java.io.UncheckedIOException;
+import java.io.Writer;
 import java.util.List;
 import java.util.Set;
 
@@ -230,13 +230,14 @@ final class JsonPrinter extends Printer {
     }
 
     private void print(Set<String> hexFields, Body body) {
-        StringWriter text = new StringWriter();
-        try (JsonWriter writer = new JsonWriter(text)) {
-            body.write(new JsonEncoder(writer, hexFields));
+        try {
+            Writer text = output.writer();
+            body.write(new JsonEncoder(new JsonWriter(text), hexFields));
+            text.write('\n');
+            text.flush();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        output.line(ByteString.copyFromUtf8(text.toString()));
         output.flush();
     }
 }

@@ -7,9 +7,12 @@ package dev.nightjar.ctl.print;
 import com.google.protobuf.ByteString;
 import dev.nightjar.ctl.connection.CtlException;
 import dev.nightjar.ctl.connection.ExitCode;
+import java.io.BufferedWriter;
 import java.io.IOException;
+import java.io.OutputStreamWriter;
 import java.io.PrintStream;
 import java.io.UncheckedIOException;
+import java.io.Writer;
 import java.nio.charset.StandardCharsets;
 
 /** Writes UTF-8 text and raw bytes to standard output and standard error. */
@@ -40,6 +43,11 @@ public final class Output {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+    }
+
+    /** Returns a buffered writer to standard output, for text of any length. The caller must flush it. */
+    Writer writer() {
+        return new BufferedWriter(new OutputStreamWriter(out, StandardCharsets.UTF_8));
     }
 
     void errorLine(String text) {
