@@ -99,13 +99,7 @@ exec_server() {
 exec_client() {
   find_classes
   set -- -cp "$classes/ctl.jar" dev.nightjar.ctl.Ctl "$@"
-  case " $* " in
-    # Bulk transfers need the SHA-256 and AES-GCM intrinsics, which only C2 has. The thresholds keep it to the hottest code.
-    *" snapshot "*)
-      set -- -XX:TieredStopAtLevel=4 -XX:Tier4InvocationThreshold=100000 -XX:Tier4MinInvocationThreshold=100000 \
-        -XX:Tier4CompileThreshold=200000 "$@"
-      ;;
-  esac
+  case " $* " in *" snapshot "*) set -- "@$options/snapshot.options" "$@" ;; esac
   set -- "-Dnightjar.caller.locale=${LC_ALL:-}" "$@" # restored for the commands that `lock` and `watch` run
   if find_temporary_directory; then set -- "-Djava.io.tmpdir=$temporary" "$@"; fi
   use_utf8_locale
