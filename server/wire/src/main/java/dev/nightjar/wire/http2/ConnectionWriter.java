@@ -3,11 +3,8 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 package dev.nightjar.wire.http2;
-import io.netty.handler.codec.http2.Http2HeadersEncoder;
-import dev.nightjar.base.Supervisor;
-import org.slf4j.LoggerFactory;
-import org.slf4j.Logger;
 
+import dev.nightjar.base.Supervisor;
 import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.transport.Connection;
 import dev.nightjar.wire.transport.ResponseLimiter;
@@ -23,6 +20,7 @@ import io.netty.handler.codec.http2.Http2ConnectionHandler;
 import io.netty.handler.codec.http2.Http2Error;
 import io.netty.handler.codec.http2.Http2Exception;
 import io.netty.handler.codec.http2.Http2Headers;
+import io.netty.handler.codec.http2.Http2HeadersEncoder;
 import io.netty.handler.codec.http2.Http2Settings;
 import io.netty.handler.codec.http2.Http2Stream;
 import java.nio.charset.StandardCharsets;
@@ -30,6 +28,8 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Writes the frames of all streams of a connection and decides when to flush. Not thread-safe; confined to the event
@@ -139,7 +139,8 @@ final class ConnectionWriter {
      * Writes the headers, the only message and the trailers of a response, for which {@link #canBatch} must hold. Takes
      * ownership of {@code data}. Once it is sent, {@code owner} must call {@link #closeLocal}.
      */
-    void writeResponse(Http2Stream stream, Http2Headers headers, ByteBuf data, Http2Headers trailers, ServerStream owner) {
+    void writeResponse(
+            Http2Stream stream, Http2Headers headers, ByteBuf data, Http2Headers trailers, ServerStream owner) {
         int bytes = data.readableBytes();
         var encoder = (Http2HeadersEncoder) codec.encoder().configuration().headersConfiguration();
         try {
