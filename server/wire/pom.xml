@@ -122,6 +122,7 @@
             <configuration>
               <includes>
                 <include>**/LeakCheck.class</include>
+                <include>**/LogCapture*.class</include>
                 <include>**/Polling.class</include>
                 <include>META-INF/services/*</include>
                 <include>junit-platform.properties</include>

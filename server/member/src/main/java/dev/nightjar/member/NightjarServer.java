@@ -272,8 +272,9 @@ public final class NightjarServer implements AutoCloseable {
             tracing == null ? () -> {} : tracing::close,
             handOver,
             backup == null ? () -> {} : backup::close,
-            peerListener::close,
+            peerListener::beginClose,
             node::close,
+            peerListener::close,
             peerConnections::close, // Raft needs its outgoing connections until the node has closed
             loops::close,
             auditLog == null ? () -> {} : auditLog::close

@@ -664,7 +664,7 @@ final class ServerStartup {
                 AccessController.sameOriginOnly(config, new CleanPathHandler(http)),
                 connections::register,
                 pool);
-        rollback.push(listener::close);
+        rollback.push(listener::beginClose);
 
         ServerConfig.Checks checks = config.cluster().checks();
         if (versions.isTooOld()) {

@@ -111,6 +111,9 @@ final class ChannelService implements UpgradeHandler {
         }
         addressBook.recordAdvertisedUrls(peer, PeerProtocol.readUrls(headers));
         PeerLink link = links.apply(peer);
+        if (channel.isReplication() && link.isBlocked()) { // nothing would close the connections that the peer abandons
+            return new Reject(PeerProtocol.HTTP_UNAVAILABLE, "replication is blocked on this member", Map.of());
+        }
         ByteBuffer ownHello = handshake.hello();
         var stream = new InboundStream(link, client, verified.thenApply(_ -> ownHello));
         return new Accept(link.context().eventLoop(), stream.connection);

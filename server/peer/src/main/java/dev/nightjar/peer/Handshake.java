@@ -31,7 +31,7 @@ public interface Handshake {
             throws PeerException;
 
     /**
-     * Called when a peer has rejected or aborted a stream that this member opened.
+     * Called when a peer has rejected a stream that this member opened.
      *
      * @param hello the payload that came with the rejection; empty if there was none
      * @param removed whether the peer claims that this member was removed from the cluster

@@ -78,7 +78,7 @@ final class PeerLink implements PeerStream.Listener {
         final long timeoutNanos;
         final CompletableFuture<ByteBuffer> response = new CompletableFuture<>();
 
-        long deadlineNanos;
+        final long deadlineNanos;
 
         /** Null once the request is written, so that it is not retained until the response arrives. */
         @Nullable
@@ -88,6 +88,7 @@ final class PeerLink implements PeerStream.Listener {
             this.body = body;
             bytes = body.remaining();
             timeoutNanos = timeout.toNanos();
+            deadlineNanos = System.nanoTime() + timeoutNanos;
         }
     }
 
@@ -136,6 +137,7 @@ final class PeerLink implements PeerStream.Listener {
     private boolean detectingExit;
 
     private volatile boolean needsPeerToDial;
+    private volatile long lastTickNanos = System.nanoTime();
 
     PeerLink(PeerDialer dialer, PeerStream.Context context, Listener listener) {
         this.dialer = dialer;
@@ -151,6 +153,12 @@ final class PeerLink implements PeerStream.Listener {
     /** Thread-safe. */
     PeerStream.Context context() {
         return context;
+    }
+
+    /** Returns whether this link's event loop has been blocked for longer than a peer waits for it. Thread-safe. */
+    boolean isBlocked() {
+        return System.nanoTime() - lastTickNanos
+                > context.limits().deadPeerTimeout().toNanos();
     }
 
     /** Runs a task on this link's event loop, unless that has stopped. Thread-safe. */
@@ -231,7 +239,6 @@ final class PeerLink implements PeerStream.Listener {
         } else {
             long id = ++lastRequestId;
             requests.put(id, request);
-            request.deadlineNanos = System.nanoTime() + request.timeoutNanos;
             expireAt(request.deadlineNanos);
             write(id, request);
         }
@@ -379,6 +386,7 @@ final class PeerLink implements PeerStream.Listener {
 
     /** @param peerConnected whether the peer can be asked to dial */
     void tick(boolean peerConnected) {
+        lastTickNanos = System.nanoTime();
         boolean longTick = ++ticks % RemotePeer.TICKS_PER_SECOND == 0;
         if (dialed != null && dialed.tick(longTick)) {
             dialedActive.set(true);

@@ -41,7 +41,7 @@ final class PeerProtocol {
     /** The HTTP status of a rejection, which etcd also uses. */
     static final int HTTP_REJECTED = 412;
 
-    /** The HTTP status of a member that has no cluster yet. */
+    /** The HTTP status of a member that cannot take the connection now. */
     static final int HTTP_UNAVAILABLE = 503;
 
     static final byte OK = 0;

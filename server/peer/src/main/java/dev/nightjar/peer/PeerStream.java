@@ -162,7 +162,7 @@ abstract class PeerStream implements FrameConnection.Listener {
         sendQueue.add(message);
     }
 
-    /** The response to a forwarded write may wait, because the write completes when its sender applies it. */
+    /** The response to a forwarded write may wait: its sender completes the write when it applies it, and retries on a timer. */
     private void write(ByteBuf frame) {
         connection.write(frame, context.channel() == PeerChannel.WRITES && isResponse(frame));
     }

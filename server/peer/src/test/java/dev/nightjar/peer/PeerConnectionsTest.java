@@ -297,6 +297,27 @@ class PeerConnectionsTest {
     }
 
     @Test
+    void blocked_replication_loop_takes_no_connections_until_it_resumes() throws Exception {
+        try (TestPeers impatient = new TestPeers(Duration.ofSeconds(1), _ -> new PeerObserver.Traffic() {})) {
+            Peer _ = impatient.start(2);
+            impatient.urls.put(ONE, List.of(ServerUrl.parse("http://localhost:1")));
+            var released = new CompletableFuture<Boolean>();
+            impatient.replicationLoop.execute(released::join);
+            List<RawStream> attempts = new ArrayList<>();
+            try {
+                Polling.await().until(() -> {
+                    attempts.add(new RawStream(impatient));
+                    return attempts.stream().anyMatch(attempt -> attempt.response.isDone());
+                });
+                assertThat(new RawStream(impatient).response.get().body()).contains("replication is blocked");
+            } finally {
+                released.complete(true);
+            }
+            Polling.await().until(() -> new RawStream(impatient).response.get().status() == 101);
+        }
+    }
+
+    @Test
     void heartbeats_and_queries_continue_while_the_replication_loop_is_blocked() throws Exception {
         Peer one = peers.start(1);
         Peer two = peers.start(2);

@@ -53,7 +53,7 @@ public final class EventLoops implements AutoCloseable {
 
     private static final String THREAD_NAME = "nightjar-loop";
 
-    /** An upper bound that is not reached in practice, because tasks on an event loop do not block. */
+    /** Reached only if a task is blocked, as the replication loop can be by a stalled disk. */
     private static final long CLOSE_TIMEOUT_SECONDS = 5;
 
     /** Short, because a DNS lookup cannot be interrupted and is not worth waiting for. */

@@ -82,7 +82,7 @@ public final class JraftConsensus implements Consensus {
     /** Runs short tasks that may block on JRaft's locks. Never rejects a task. */
     private final TaskRunner executor;
 
-    /** Runs the steps of replication that need not wait for the disk, one at a time. Never rejects a task. */
+    /** Runs the steps of replication one at a time, and may block on JRaft's locks. Never rejects a task. */
     private final Executor replicationLoop;
 
     private final ProposalAppender appender;
@@ -205,6 +205,7 @@ public final class JraftConsensus implements Consensus {
         sender = new RequestSender(
                 config,
                 transport,
+                executor,
                 replicationLoop,
                 this::notifyFollowers,
                 eligibility::canSend,

@@ -5,8 +5,10 @@
 package dev.nightjar.consensus.jraft;
 
 import com.alipay.sofa.jraft.Closure;
+import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.entity.LogEntry;
+import com.alipay.sofa.jraft.error.RaftError;
 import java.lang.invoke.MethodHandle;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.MethodType;
@@ -74,6 +76,7 @@ final class ProposalAppender {
             APPEND.invokeExact(node, List.of(task));
         } catch (Throwable e) {
             onFailure.accept(e); // JRaft may have counted the entry without appending it
+            done.run(new Status(RaftError.ESTOP, "failed to append the entry"));
         }
     }
 }

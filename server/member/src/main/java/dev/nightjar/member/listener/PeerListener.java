@@ -26,6 +26,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -39,6 +40,7 @@ public final class PeerListener implements AutoCloseable {
 
     private final WireServer server;
     private final List<ServerUrl> urls;
+    private @Nullable CompletableFuture<Void> closed;
 
     private PeerListener(WireServer server, List<ServerUrl> urls) {
         this.server = server;
@@ -111,11 +113,25 @@ public final class PeerListener implements AutoCloseable {
         return urls;
     }
 
-    /** Closes all incoming connections without draining them; peers retry. */
+    /**
+     * Stops listening, and starts to close all incoming connections without draining them; peers retry. It does not wait
+     * for those of the replication loop, which may be blocked until the node closes.
+     */
+    public void beginClose() {
+        var _ = shutDown();
+    }
+
+    private synchronized CompletableFuture<Void> shutDown() {
+        if (closed == null) {
+            logForEachUrl("stopping serving peer traffic");
+            closed = server.shutdown(Duration.ZERO);
+        }
+        return closed;
+    }
+
     @Override
     public void close() {
-        logForEachUrl("stopping serving peer traffic");
-        Supervisor.current().await(server.shutdown(Duration.ZERO));
+        Supervisor.current().await(shutDown());
         logForEachUrl("stopped serving peer traffic");
     }
 

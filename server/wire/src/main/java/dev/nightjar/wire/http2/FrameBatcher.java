@@ -73,7 +73,7 @@ final class FrameBatcher extends ChannelOutboundHandlerAdapter {
     }
 
     /**
-     * Appends a header block that fits one frame. The stream must have no data in this batch before its first block, and
+     * Appends a header block, which must fit one frame. The stream must have no data in this batch before its first block, and
      * none after its last.
      *
      * @param encoder the codec's encoder, whose compression table the client mirrors

@@ -62,6 +62,7 @@ public final class RequestSender {
     /** Below this much free space, outdated snapshots are not kept for learners. Lasts for many heartbeats. */
     static final long MIN_FREE_BYTES = 256L << 20;
 
+    private final Executor workers;
     private final Executor replicationLoop;
     private final Runnable acknowledgementListener;
     private final AtomicBoolean listenerScheduled = new AtomicBoolean();
@@ -83,10 +84,12 @@ public final class RequestSender {
     private final Map<MemberId, Call> heartbeatsInFlight = new ConcurrentHashMap<>();
 
     private final Map<MemberId, Transfer> snapshotsInFlight = new ConcurrentHashMap<>();
+    private final Map<MemberId, Long> lastSentIndexes = new ConcurrentHashMap<>();
     private final AtomicLong sentCommitIndex = new AtomicLong();
     private volatile Transport transport;
 
     /**
+     * @param workers handle the responses to heartbeats, which must not wait for the replication loop
      * @param acknowledgementListener runs on the replication loop after a batch of responses to entries
      * @param filter selects the requests that may be sent; others fail as if the peer were unreachable
      * @param closed returns whether the member's threads have stopped, after which responses are dropped
@@ -96,6 +99,7 @@ public final class RequestSender {
     public RequestSender(
             ConsensusConfig config,
             Transport transport,
+            Executor workers,
             Executor replicationLoop,
             Runnable acknowledgementListener,
             Predicate<Message> filter,
@@ -103,6 +107,7 @@ public final class RequestSender {
             Supplier<List<MemberId>> learners,
             LongSupplier snapshotIndex) {
         this.transport = transport;
+        this.workers = workers;
         this.replicationLoop = replicationLoop;
         this.acknowledgementListener = acknowledgementListener;
         this.filter = filter;
@@ -195,6 +200,7 @@ public final class RequestSender {
             snapshotsInFlight.put(target, new Transfer(call, install.getMeta().getLastIncludedIndex(), response));
             PeerMessages.observeSnapshotResponse(response, observer.onSnapshotSend(target));
         } else if (request instanceof AppendEntriesRequest append && append.getEntriesCount() > 0) {
+            lastSentIndexes.put(target, append.getPrevLogIndex() + append.getEntriesCount());
             commitNotifier.onSent(target, append); // after the send, so that no notification overtakes the entries
         } else if (PeerMessages.isHeartbeat(request)) {
             heartbeatsInFlight.put(target, call);
@@ -287,20 +293,21 @@ public final class RequestSender {
             if (closed.getAsBoolean()) {
                 return; // a late response must not start a new thread
             }
-            Executor executor = Objects.requireNonNull(callback.executor());
+            Executor executor =
+                    PeerMessages.isHeartbeat(request) ? workers : Objects.requireNonNull(callback.executor());
             Runnable task = () -> complete(bytes == null ? null : decodeOrNull(bytes), failure);
-            if (bytes != null && carriesUncommittedEntries() && executor instanceof SerialExecutor replicator) {
+            if (bytes != null && isUpToDate() && executor instanceof SerialExecutor replicator) {
                 replicator.execute(task, replicationLoop);
             } else {
                 execute(executor, task);
             }
         }
 
-        /** Such entries are recent, so those that follow them are still in memory. */
-        private boolean carriesUncommittedEntries() {
+        /** A follower that has been sent all committed entries needs only entries that are still in memory. */
+        private boolean isUpToDate() {
             return request instanceof AppendEntriesRequest append
                     && append.getEntriesCount() > 0
-                    && append.getPrevLogIndex() + append.getEntriesCount() > append.getCommittedIndex();
+                    && lastSentIndexes.getOrDefault(target, 0L) >= sentCommitIndex();
         }
 
         private void complete(@Nullable Message response, @Nullable Throwable failure) {

@@ -65,6 +65,7 @@ final class RequestSenderTest {
                     true,
                     new ConsensusConfig.Environment(() -> nowNanos, LogObserver.NONE, disk)),
             new Network(),
+            queuedTasks::add,
             loopTasks::add,
             () -> results.add("acknowledged"),
             _ -> true,
@@ -99,6 +100,34 @@ final class RequestSenderTest {
 
         assertThat(results).containsExactly("true", "true", "acknowledged");
         assertThat(queuedTasks).isEmpty();
+    }
+
+    @Test
+    void follower_that_has_fallen_behind_since_the_request_is_handled_by_a_worker() {
+        send(append().toBuilder().setCommittedIndex(0).build());
+        sender.invoke(
+                new MemberId(9), append().toBuilder().setPrevLogIndex(1000).build(), new Callback(), 1000);
+
+        respond(true);
+
+        assertThat(loopTasks).isEmpty();
+        assertThat(queuedTasks).hasSize(1);
+    }
+
+    @Test
+    void heartbeat_response_does_not_wait_for_the_replication_loop() {
+        send(append().toBuilder().setCommittedIndex(0).build());
+        send(append().toBuilder()
+                .clearEntries()
+                .clearData()
+                .setCommittedIndex(0)
+                .build());
+        respond(false);
+        respond(true);
+
+        queuedTasks.remove().run();
+
+        assertThat(results).containsExactly("true");
     }
 
     @Test
