@@ -220,6 +220,6 @@ public record ResourceBudget(long heapBytes, long offHeapBytes) {
 
     /** Returns the size above which a store frame is backed by a file instead of native memory. */
     public long nativeFrameBytes() {
-        return heapBytes / 8;
+        return Math.min(heapBytes, offHeapBytes) / 8;
     }
 }

@@ -27,6 +27,15 @@ class ResourceBudgetTest {
         assertThat(clientBytes + reservedBytes).isLessThan((mib / 8 * 7) << 20);
     }
 
+    @ParameterizedTest
+    @ValueSource(longs = {17, 28, 60})
+    void native_frame_fits_beside_the_pool_if_the_heap_is_the_larger_part(long offHeapMib) {
+        var budget = new ResourceBudget(60 << 20, offHeapMib << 20);
+
+        assertThat(budget.newClientPool(0).limit(Resource.OFF_HEAP) + budget.nativeFrameBytes())
+                .isLessThanOrEqualTo(budget.offHeapBytes());
+    }
+
     @Test
     void clients_get_nine_tenths_of_many_descriptors_and_files_and_peers_their_reserve() {
         int free = 20_000 - 200;
