@@ -2,6 +2,7 @@
 # memory that network buffers and the key index share. The JVM's own options cannot do that: they give the heap a percentage, and ignore the fixed costs.
 
 min_memory_mib=176 # leaves a heap that can hold concurrent requests of the default maximum size
+min_reserved_mib=104 # a loaded JVM without the optimizing compiler takes about 90 MiB, whatever the limit
 initial_heap_mib=32 # G1 fills whatever heap it has with garbage, and adds more when collections become frequent
 
 # Lowers $limit_mib to the number of bytes in a cgroup file, unless the file is missing or says "max".
@@ -46,12 +47,26 @@ size_memory() {
     memory_options="-XX:TieredStopAtLevel=1 -XX:-UseG1GC -XX:+UseSerialGC"
   fi
   if is_heap_size_given; then return; fi
-  # For the JVM's classes, compiled code, compilers and threads, and enough page cache to make progress.
+  # The reserve is for the JVM's classes, compiled code, compilers and threads, the S3 client, the kernel's memory for the
+  # process, and enough page cache to make progress. The heap and the off-heap memory share the rest evenly.
   reserved_mib=$((limit_mib < 384 ? limit_mib * 3 / 8 : 144))
   heap_mib=$(((limit_mib - reserved_mib) / 2))
   min_heap_mib=$((limit_mib < 384 ? heap_mib : initial_heap_mib)) # the serial collector grows only by full collections
+  # Any further reserve comes out of the off-heap memory: a member survives a key index that exceeds it, but not a full heap.
+  if [ $reserved_mib -lt $min_reserved_mib ]; then reserved_mib=$min_reserved_mib; fi
+  if [ "$limit_mib" -gt 512 ]; then reserved_mib=$((reserved_mib + (limit_mib - 512) / 64)); fi # G1's tables and page tables
+  off_heap_mib=$((limit_mib - reserved_mib - heap_mib))
+  # The pool enforces the off-heap limit. The JVM's limit only catches leaks, because reaching it makes allocations fail.
   memory_options="$memory_options -Xms${min_heap_mib}m -Xmx${heap_mib}m -XX:MaxDirectMemorySize=${heap_mib}m"
-  memory_options="$memory_options -Dnightjar.maxOffHeapBytes=$((heap_mib * 1048576))"
+  memory_options="$memory_options -Dnightjar.maxOffHeapBytes=$((off_heap_mib * 1048576))"
+}
+
+# Bounds the freed memory that glibc keeps, which nothing counts. By default, each of up to eight arenas per CPU stays at
+# its own peak, and the first large buffer that is freed moves all later ones into the arenas. The caller's settings win.
+limit_malloc() {
+  [ "$limit_mib" -lt 2048 ] || return 0
+  export MALLOC_ARENA_MAX="${MALLOC_ARENA_MAX:-$((limit_mib / 128))}"
+  export MALLOC_MMAP_THRESHOLD_="${MALLOC_MMAP_THRESHOLD_:-131072}"
 }
 
 is_heap_size_given() {
@@ -61,12 +76,13 @@ is_heap_size_given() {
   return 1
 }
 
-# Sets $memory_options. Without /proc, the maximum heap size is the percentage in server.options.
+# Sets $memory_options and glibc's variables. Without /proc, the maximum heap size is the percentage in server.options.
 choose_memory_options() {
   memory_options=
   if [ -r /proc/meminfo ]; then
     find_memory_limit ''
     size_memory
+    limit_malloc
   elif ! is_heap_size_given; then
     memory_options=-Xms${initial_heap_mib}m
   fi

@@ -24,6 +24,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
@@ -42,6 +43,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("memory")
 class MemoryLimitTest {
     private static final long MIB = 1 << 20;
+
+    /** For the kernel's own memory and the page cache. */
+    private static final long HEADROOM_BYTES = 8 * MIB;
 
     private final Path directory;
 
@@ -92,29 +96,50 @@ class MemoryLimitTest {
         assertThat(sizeMemory(1024, option).output()).isBlank();
     }
 
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            # MiB | set by the caller  | arenas and mmap threshold
+            176   | :                  | 1 131072
+            512   | :                  | 4 131072
+            512   | MALLOC_ARENA_MAX=9 | 9 131072
+            2048  | :                  | default default
+            """)
+    void malloc_is_restricted_in_a_small_limit(int limitMib, String assignment, String expected) {
+        String commands = "unset MALLOC_ARENA_MAX MALLOC_MMAP_THRESHOLD_; %s; limit_mib=%d; limit_malloc; "
+                        .formatted(assignment, limitMib)
+                + "sh -c 'echo ${MALLOC_ARENA_MAX:-default} ${MALLOC_MMAP_THRESHOLD_:-default}'";
+
+        assertThat(LimitedServer.runScript(directory, commands, "").output().strip())
+                .isEqualTo(expected);
+    }
+
+    /** The whole heap is resident from the start, so only the pool can still grow after the load. */
+    @ParameterizedTest
+    @ValueSource(ints = {176, 192, 384, 512})
+    void jvm_with_a_full_heap_leaves_space_for_all_that_the_pool_admits(int limitMib) throws IOException {
+        String options = sizeMemory(limitMib, "").output().strip().replaceFirst("-Xms\\S+ -Xmx(\\S+)", "-Xms$1 -Xmx$1");
+        List<String> flags = new ArrayList<>(List.of(options.split(" ", -1)));
+        flags.add("-XX:+AlwaysPreTouch");
+        flags.add("--backup-url="
+                + Files.createDirectory(directory.resolve("archive")).toUri());
+        try (LimitedServer limited = new LimitedServer(directory, limitMib, flags);
+                ApiClient api = new ApiClient(limited.server.endpoint(), 64 << 20)) {
+            limited.server.start();
+            writeReadAndWatch(api);
+
+            long freeBytes = (long) (offHeapMetric(limited.server, "nightjar_resource_limit")
+                    - offHeapMetric(limited.server, "nightjar_resource_used"));
+            assertThat(ServerMemory.of(limited.server).anonymousBytes() + freeBytes)
+                    .isLessThan(limitMib * MIB - HEADROOM_BYTES);
+        }
+    }
+
     @Test
     void server_stays_within_192_mib_under_writes_reads_and_watches() throws IOException {
         try (LimitedServer limited = new LimitedServer(directory, 192, List.of());
                 ApiClient api = new ApiClient(limited.server.endpoint(), 64 << 20)) {
             limited.server.start();
-            ByteString small = ByteString.copyFrom(new byte[2000]);
-            ByteString large = ByteString.copyFrom(new byte[1_400_000]);
-
-            var _ = api.fill(25_000, i -> ApiClient.putRequest("k/" + i % 2500, small));
-            for (int i = 0; i < 20; i++) {
-                api.put(ByteString.copyFromUtf8("k/large" + i % 5), large);
-            }
-            RangeRequest all = RangeRequest.newBuilder()
-                    .setKey(ManyKeys.rangeStart())
-                    .setRangeEnd(ManyKeys.rangeEnd())
-                    .build();
-            assertThat(api.kv().range(all).getKvsCount()).isEqualTo(2505);
-            try (WatchCall watch = WatchCall.open(api)) {
-                var _ = watch.createAndAwait(WatchCall.key("k/7").setStartRevision(1));
-                for (int events = 0; events < 10; ) {
-                    events += watch.next().getEventsCount();
-                }
-            }
+            writeReadAndWatch(api);
 
             assertThat(ServerMemory.of(limited.server).anonymousBytes()).isLessThan(176 * MIB);
         }
@@ -171,6 +196,31 @@ class MemoryLimitTest {
                     .isPositive()
                     .isLessThan(MIB / 2.0);
         }
+    }
+
+    private static void writeReadAndWatch(ApiClient api) {
+        ByteString small = ByteString.copyFrom(new byte[2000]);
+        ByteString large = ByteString.copyFrom(new byte[1_400_000]);
+
+        var _ = api.fill(25_000, i -> ApiClient.putRequest("k/" + i % 2500, small));
+        for (int i = 0; i < 20; i++) {
+            api.put(ByteString.copyFromUtf8("k/large" + i % 5), large);
+        }
+        RangeRequest all = RangeRequest.newBuilder()
+                .setKey(ManyKeys.rangeStart())
+                .setRangeEnd(ManyKeys.rangeEnd())
+                .build();
+        assertThat(api.kv().range(all).getKvsCount()).isEqualTo(2505);
+        try (WatchCall watch = WatchCall.open(api)) {
+            var _ = watch.createAndAwait(WatchCall.key("k/7").setStartRevision(1));
+            for (int events = 0; events < 10; ) {
+                events += watch.next().getEventsCount();
+            }
+        }
+    }
+
+    private static double offHeapMetric(ServerUnderTest server, String name) {
+        return ServerHttp.metricSum(server.endpoint(), name, "resource=\"off_heap\"");
     }
 
     private static void compact(ApiClient api) {
