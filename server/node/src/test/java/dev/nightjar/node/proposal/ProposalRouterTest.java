@@ -353,7 +353,7 @@ final class ProposalRouterTest {
     @Test
     void malformed_forwarded_entry_is_rejected() {
         reset(1);
-        int type = COUNT_OFFSET + Integer.BYTES; // the entry has no time
+        int type = CommandCodec.ENTRY_HEADER_BYTES;
         assertThat(forward(2, entry().put(type, (byte) 127)))
                 .as("unknown command type")
                 .isCompletedExceptionally();
