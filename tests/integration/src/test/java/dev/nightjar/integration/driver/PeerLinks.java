@@ -51,9 +51,8 @@ public final class PeerLinks implements AutoCloseable {
 
     private static final int MAX_CHUNK_BYTES = 64 << 10;
 
-    /** Netty does not Huffman-encode short headers. The byte after the name is the length of the value. */
     private static final Pattern SENDER_HEADER =
-            Pattern.compile("nightjar-peer-urls.http://127\\.0\\.0\\.1:(\\d+)", Pattern.DOTALL);
+            Pattern.compile("nightjar-peer-urls: http://127\\.0\\.0\\.1:(\\d+)\\D");
 
     /** Beyond this the sender sees backpressure. */
     private static final int MAX_CHUNKS_IN_FLIGHT = 256;
@@ -255,7 +254,7 @@ public final class PeerLinks implements AutoCloseable {
                 in.reset();
                 return membersByProxyPort.getOrDefault(Integer.parseInt(header.group(1)), UNKNOWN_SENDER);
             }
-            if (text.contains(" HTTP/1.1\r\n")) {
+            if (text.contains("\r\n\r\n")) {
                 in.reset();
                 return UNKNOWN_SENDER;
             }
