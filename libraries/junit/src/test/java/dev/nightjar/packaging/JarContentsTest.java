@@ -197,7 +197,7 @@ class JarContentsTest {
         assertThat(CLASSES.keySet())
                 .filteredOn(name -> name.matches(
                         prefix + "(?!proto|base|fs|clientcore|wire|consensus|mvcc|watch|state|backup|standby"
-                                + "|gateway|config|node|services|member|embedded|logging|testkit).*"))
+                                + "|gateway|config|peer|node|services|member|embedded|logging|testkit).*"))
                 .isNotEmpty()
                 .filteredOn(name -> named.stream().noneMatch(name::startsWith))
                 .isEmpty();

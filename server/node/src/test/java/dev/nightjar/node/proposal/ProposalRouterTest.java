@@ -363,7 +363,7 @@ final class ProposalRouterTest {
         assertThat(forward(2, entry().putInt(type + 1, 2)))
                 .as("a body too short")
                 .isCompletedExceptionally();
-        assertThat(forward(2, entry().putInt(type - Integer.BYTES, 2)))
+        assertThat(forward(2, entry().putInt(COUNT_OFFSET, 2)))
                 .as("a command missing")
                 .isCompletedExceptionally();
         assertThat(forward(2, entry().limit(type))).as("truncated").isCompletedExceptionally();

@@ -22,6 +22,10 @@ final class ProtocolSwitch {
         connection.account().admit();
         Channel channel = connection.channel();
         channel.config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, false);
+        if (target.eventLoop().inEventLoop()) { // registering with the same NIO selector again would make it spin
+            target.eventLoop().execute(() -> finish(channel, protocol, target));
+            return;
+        }
         channel.deregister().addListener(_ -> {
             if (channel.isOpen()) {
                 connection.account().moveTo(target.eventLoop());

@@ -64,9 +64,9 @@ final class PeerTarget implements FuzzTarget {
     private static final long SENDER = FuzzedServer.PEER_ID;
     private static final String SENDER_PEER_ID = "m2:1";
 
-    /** Two flags, one run (that of the sender) and no terms. */
+    /** Two flags, one run (that of the sender), no terms, and zeros for the fields that only peers exchange. */
     private static final String HELLO = Base64.getEncoder()
-            .encodeToString(ByteBuffer.allocate(42)
+            .encodeToString(ByteBuffer.allocate(55)
                     .putShort((short) 0)
                     .putInt(1)
                     .putLong(SENDER)
