@@ -4,31 +4,32 @@
  */
 package dev.nightjar.watch.match;
 
+import java.util.Arrays;
+import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A linear-probing hash table of elements that contain their own keys. It takes five bytes per slot and no entry
+ * A linear-probing hash table of elements that contain their own keys. It takes seven bytes per slot and no entry
  * objects.
  *
- * <p>Each slot has a one-byte tag taken from the hash, so a lookup rarely dereferences an element with another key.
- * Subclasses look up a key by iterating from {@link #firstCandidate} with {@link #nextCandidate}. Clients choose the
+ * <p>The elements are kept in a dense array, and a slot holds only a position in it. New references are thus adjacent. If
+ * they were scattered over the slots, each young collection would scan most of a large table.
+ *
+ * <p>The remaining bits of a slot are a tag taken from the hash, so a lookup rarely dereferences an element with another
+ * key. Subclasses look up a key by iterating from {@link #firstCandidate} with {@link #nextCandidate}. Clients choose the
  * keys, so the hash must be seeded.
  */
 public abstract class OpenHashTable<E> {
     private static final int INITIAL_CAPACITY = 4;
 
-    /** The tag comes from below the 24 highest bits, which select the slot. */
-    private static final int TAG_SHIFT = 32;
-
     /** The Fibonacci hashing constant. */
     private static final long GOLDEN_RATIO = 0x9e37_79b9_7f4a_7c15L;
 
-    private @Nullable Object[] slots = new Object[INITIAL_CAPACITY];
+    /** The low bits hold an element's position plus one, and the others its tag. 0 marks an empty slot. */
+    private int[] slots = new int[INITIAL_CAPACITY];
 
-    /** 0 marks an empty slot. */
-    private byte[] tags = new byte[INITIAL_CAPACITY];
-
+    private @Nullable Object[] elements = new Object[maxSize(INITIAL_CAPACITY)];
     private int size;
 
     /** Returns the hash of an element's key. It need not be evenly distributed. */
@@ -40,30 +41,26 @@ public abstract class OpenHashTable<E> {
 
     /** Adds an element whose key is not in the table. */
     public final void add(E element) {
-        if ((size + 1) * 4L > slots.length * 3L) {
+        if (size == elements.length) {
             resize(slots.length * 2);
         }
-        put(element);
-        size++;
+        elements[size] = element;
+        link(size++);
     }
 
     /** Removes an element by identity and reinserts the rest of its probe sequence. */
-    @SuppressWarnings("ReferenceEquality")
     public final void remove(E element) {
-        int hole = home(hash(element));
-        while (slots[hole] != element) {
-            if (tags[hole] == 0) {
-                throw new IllegalStateException("no such element in the table");
-            }
-            hole = next(hole);
-        }
-        clear(hole);
+        int hole = slotOf(element);
+        int position = positionAt(hole);
+        slots[slotOf(element(size - 1))] += position - (size - 1); // the last element fills the gap
         size--;
-        int slot = next(hole);
-        for (E moved = elementAt(slot); moved != null; moved = elementAt(slot)) {
-            clear(slot);
-            put(moved);
-            slot = next(slot);
+        elements[position] = elements[size];
+        elements[size] = null;
+        slots[hole] = 0;
+        for (int slot = next(hole); slots[slot] != 0; slot = next(slot)) {
+            int moved = positionAt(slot);
+            slots[slot] = 0;
+            link(moved);
         }
         if (slots.length > INITIAL_CAPACITY && size * 4 < slots.length) {
             resize(slots.length / 2);
@@ -75,18 +72,14 @@ public abstract class OpenHashTable<E> {
         return slots.length;
     }
 
-    @SuppressWarnings("unchecked")
     public final @Nullable E elementAt(int slot) {
-        return (E) slots[slot];
+        return slots[slot] == 0 ? null : element(positionAt(slot));
     }
 
     /** Visits all elements in no particular order. The visitor must not modify the table. */
     public final void forEach(Consumer<E> visitor) {
-        for (int slot = 0; slot < slots.length; slot++) {
-            E element = elementAt(slot);
-            if (element != null) {
-                visitor.accept(element);
-            }
+        for (int position = 0; position < size; position++) {
+            visitor.accept(element(position));
         }
     }
 
@@ -100,15 +93,33 @@ public abstract class OpenHashTable<E> {
         return probe(next(slot), tag(hash));
     }
 
-    private int probe(int from, byte tag) {
-        int slot = from;
-        while (tags[slot] != tag) {
-            if (tags[slot] == 0) {
-                return -1;
+    private int probe(int from, int tag) {
+        for (int slot = from; slots[slot] != 0; slot = next(slot)) {
+            if ((slots[slot] & -slots.length) == tag) {
+                return slot;
             }
-            slot = next(slot);
         }
-        return slot;
+        return -1;
+    }
+
+    @SuppressWarnings("ReferenceEquality")
+    private int slotOf(E element) {
+        long hash = hash(element);
+        for (int slot = firstCandidate(hash); slot >= 0; slot = nextCandidate(slot, hash)) {
+            if (elementAt(slot) == element) {
+                return slot;
+            }
+        }
+        throw new IllegalStateException("no such element in the table");
+    }
+
+    private int positionAt(int slot) {
+        return (slots[slot] & (slots.length - 1)) - 1;
+    }
+
+    @SuppressWarnings("unchecked")
+    private E element(int position) {
+        return (E) Objects.requireNonNull(elements[position]);
     }
 
     /** Uses the highest bits, so that resizing keeps each element at about the same relative position. */
@@ -120,8 +131,8 @@ public abstract class OpenHashTable<E> {
         return (slot + 1) & (slots.length - 1);
     }
 
-    private static byte tag(long hash) {
-        return (byte) ((spread(hash) >>> TAG_SHIFT) | 1);
+    private int tag(long hash) {
+        return (int) spread(hash) & -slots.length;
     }
 
     /**
@@ -132,30 +143,25 @@ public abstract class OpenHashTable<E> {
         return (hash ^ (hash >>> Integer.SIZE)) * GOLDEN_RATIO;
     }
 
-    private void put(E element) {
-        long hash = hash(element);
+    /** Gives the element at a position a slot. */
+    private void link(int position) {
+        long hash = hash(element(position));
         int slot = home(hash);
-        while (tags[slot] != 0) {
+        while (slots[slot] != 0) {
             slot = next(slot);
         }
-        slots[slot] = element;
-        tags[slot] = tag(hash);
+        slots[slot] = tag(hash) | (position + 1);
     }
 
-    private void clear(int slot) {
-        slots[slot] = null;
-        tags[slot] = 0;
-    }
-
-    @SuppressWarnings("unchecked")
     private void resize(int capacity) {
-        @Nullable Object[] old = slots;
-        slots = new Object[capacity];
-        tags = new byte[capacity];
-        for (Object element : old) {
-            if (element != null) {
-                put((E) element);
-            }
+        slots = new int[capacity];
+        elements = Arrays.copyOf(elements, maxSize(capacity));
+        for (int position = 0; position < size; position++) {
+            link(position);
         }
+    }
+
+    private static int maxSize(int capacity) {
+        return capacity / 4 * 3;
     }
 }
