@@ -115,6 +115,11 @@ public interface WatchSink {
     /** Flushes the responses written so far. */
     void flush();
 
+    /** Called after the response to a create or cancel request. A sink may flush later in the same task instead. */
+    default void endRequest() {
+        flush();
+    }
+
     /** Returns the bytes written but not yet read by the client, for stats. */
     default long queuedBytes() {
         return 0;

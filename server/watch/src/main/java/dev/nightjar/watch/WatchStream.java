@@ -73,14 +73,14 @@ public final class WatchStream {
             sink.rejected(error, published);
         }
         watchers.deactivateIfEmpty();
-        sink.flush();
+        sink.endRequest();
     }
 
     /** Sends the response to a create request that the caller has rejected. */
     public void reject(String reason) {
         if (!isClosed()) {
             sink.rejected(reason, history.publishedRevision());
-            sink.flush();
+            sink.endRequest();
         }
     }
 
@@ -97,7 +97,7 @@ public final class WatchStream {
             return;
         }
         sink.canceled(watchId, history.publishedRevision());
-        sink.flush();
+        sink.endRequest();
     }
 
     /**

@@ -5,6 +5,7 @@
 package dev.nightjar.services.watch;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import dev.nightjar.base.Supervisor;
 import dev.nightjar.node.admission.RetentionLimiter.Registration;
 import dev.nightjar.proto.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.proto.etcdserverpb.WatchRequest;
@@ -29,6 +30,7 @@ import dev.nightjar.watch.model.WatchCreate;
 import dev.nightjar.watch.model.WatchOptions;
 import dev.nightjar.watch.stats.ClientInfo;
 import dev.nightjar.wire.RawCall;
+import dev.nightjar.wire.TimeSlicedQueue;
 import dev.nightjar.wire.memory.StreamReservation.Admission;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
@@ -67,6 +69,11 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
      */
     static final int MAX_REQUESTS_WHILE_BLOCKED = 128;
 
+    /** Further requests wait for a time slice, so that clients that create many watchers do not delay other calls. */
+    static final int REQUESTS_PER_TIME_SLICE = 32;
+
+    private static final TimeSlicedQueue TIME_SLICES = new TimeSlicedQueue();
+
     /** The buffer is flushed at this size, while it is still in the CPU cache. */
     private static final int FLUSH_BYTES = 32 * 1024;
 
@@ -103,6 +110,11 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
 
     private boolean closed;
     private int requestsWhileBlocked;
+
+    private int requestsBeforeYield = REQUESTS_PER_TIME_SLICE;
+
+    /** Whether waiting requests are being served, whose responses share one flush. */
+    private boolean inTimeSlice;
 
     /**
      * A response that is being sent in chunks, each a fragment or a part of one message. Nothing else is sent
@@ -161,15 +173,57 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
             case PROGRESS_REQUEST -> stream.requestProgress();
             case REQUESTUNION_NOT_SET -> LOG.debug("ignored an empty watch request");
         }
-        flush();
-        if (!isWritable() && ++requestsWhileBlocked >= MAX_REQUESTS_WHILE_BLOCKED) {
+        endRequest();
+        if (chunked != null || !call.isWritable()) {
+            requestsWhileBlocked++;
+        }
+        if (--requestsBeforeYield == 0) {
+            awaitTimeSlice();
+        }
+        if (!acceptsRequests()) {
             call.setAutoRead(false);
         }
     }
 
+    @Override
+    public void endRequest() {
+        if (!inTimeSlice) {
+            flush();
+        }
+    }
+
+    private void awaitTimeSlice() {
+        if (call.memory().isLow()) {
+            requestsBeforeYield = REQUESTS_PER_TIME_SLICE; // the call would fail if its waiting requests did not fit
+        } else {
+            TIME_SLICES.submit(call.eventLoop(), this::runTimeSlice);
+        }
+    }
+
+    private void runTimeSlice() {
+        if (closed) {
+            return;
+        }
+        requestsBeforeYield = REQUESTS_PER_TIME_SLICE;
+        inTimeSlice = true;
+        try {
+            call.setAutoRead(acceptsRequests());
+            flush();
+        } catch (RuntimeException | Error e) {
+            Supervisor.reportIfFatal(e);
+            fail(e);
+        } finally {
+            inTimeSlice = false;
+        }
+    }
+
+    private boolean acceptsRequests() {
+        return requestsWhileBlocked < MAX_REQUESTS_WHILE_BLOCKED && requestsBeforeYield > 0;
+    }
+
     private void resumeRequests() {
         requestsWhileBlocked = 0;
-        call.setAutoRead(true);
+        call.setAutoRead(acceptsRequests());
     }
 
     private void create(WatchCreateRequest request) {

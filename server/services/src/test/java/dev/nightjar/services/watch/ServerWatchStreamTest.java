@@ -27,6 +27,7 @@ import dev.nightjar.watch.model.WatchLimits;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
+import io.netty.channel.embedded.EmbeddedChannel;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -47,7 +48,8 @@ final class ServerWatchStreamTest {
     private final List<Runnable> loop = new ArrayList<>();
     private final WatchEncoder encoder = new WatchEncoder(new HeaderWriter(1, 2, () -> 3));
     private final ResponseBuffer.Pool buffers = new ResponseBuffer.Pool();
-    private final FakeCall first = new FakeCall();
+    private final EmbeddedChannel channel = new EmbeddedChannel();
+    private final FakeCall first = new FakeCall(channel.eventLoop());
     private final FakeCall second = new FakeCall();
     private MvccStore store;
     private WatchableStore watches;
@@ -171,12 +173,95 @@ final class ServerWatchStreamTest {
             for (int i = 0; i < ServerWatchStream.MAX_REQUESTS_WHILE_BLOCKED; i++) {
                 assertThat(first.autoRead).isTrue();
                 create(stream, "a");
+                channel.runPendingTasks();
             }
             assertThat(first.autoRead).isFalse();
             first.writable = true;
             stream.onWritable();
         }
         assertThat(first.messages).hasSize(1 + 2 * ServerWatchStream.MAX_REQUESTS_WHILE_BLOCKED);
+    }
+
+    @Test
+    void burst_of_requests_yields_the_event_loop_and_is_served_in_order() throws IOException {
+        int slice = ServerWatchStream.REQUESTS_PER_TIME_SLICE;
+        int requests = 2 * slice + 3;
+        QueuingCall call = new QueuingCall();
+        call.receive(requests);
+        assertThat(call.messages).hasSize(slice);
+
+        call.runTimeSlices();
+
+        assertThat(call.buffers).as("one buffer for each later time slice").hasSize(slice + 2);
+        assertThat(call.messages).hasSize(requests);
+        for (int id = 0; id < call.messages.size(); id++) {
+            assertThat(WatchResponse.parseFrom(call.messages.get(id)).getWatchId())
+                    .isEqualTo(id);
+        }
+    }
+
+    @Test
+    void time_slices_stop_while_the_client_does_not_read() {
+        QueuingCall call = new QueuingCall();
+        call.writable = false;
+        call.receive(1000);
+        call.runTimeSlices();
+        assertThat(call.messages).hasSize(ServerWatchStream.MAX_REQUESTS_WHILE_BLOCKED);
+
+        call.writable = true;
+        call.stream.onWritable();
+        call.runTimeSlices();
+        assertThat(call.messages).hasSize(1000);
+    }
+
+    @Test
+    void requests_do_not_wait_while_memory_is_low() {
+        QueuingCall call = new QueuingCall();
+        Runnable release = call.exhaust(call.pool, 1 << 18);
+        call.receive(100);
+        assertThat(call.messages).hasSize(100);
+        release.run();
+    }
+
+    @Test
+    void failure_in_a_time_slice_closes_only_that_stream() {
+        QueuingCall call = new QueuingCall();
+        call.receive(ServerWatchStream.REQUESTS_PER_TIME_SLICE + 1);
+        call.failOnSend = true;
+        call.runTimeSlices();
+        channel.checkException();
+        assertThat(call.status().getCode()).isEqualTo(Status.Code.INTERNAL);
+    }
+
+    /** Like a transport, keeps create requests while reading is paused. */
+    private final class QueuingCall extends FakeCall {
+        final ServerWatchStream stream = new ServerWatchStream(
+                this, encoder, ServerWatchStreamTest.this.buffers, shard, new NoopRequestObserver(), NoAuth.INSTANCE);
+        private int waiting;
+
+        QueuingCall() {
+            super(channel.eventLoop());
+        }
+
+        void receive(int requests) {
+            waiting += requests;
+            while (autoRead && waiting > 0) {
+                waiting--;
+                create(stream, "a");
+            }
+        }
+
+        void runTimeSlices() {
+            while (channel.hasPendingTasks()) {
+                channel.runPendingTasks();
+            }
+        }
+
+        @Override
+        public void setAutoRead(boolean enabled) {
+            super.setAutoRead(enabled);
+            receive(0);
+        }
     }
 
     @Test
