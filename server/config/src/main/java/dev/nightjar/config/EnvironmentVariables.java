@@ -22,7 +22,7 @@ final class EnvironmentVariables {
 
     /** Used by the start scripts and the image, so they are not reported as unrecognized. */
     private static final Set<String> SCRIPT_VARIABLES =
-            Set.of("NIGHTJAR_JAVA_OPTS", "NIGHTJAR_JDK_MIRROR", ImageSwap.VARIABLE);
+            Set.of("NIGHTJAR_JAVA_OPTS", "NIGHTJAR_HEAP_PERCENT", "NIGHTJAR_JDK_MIRROR", ImageSwap.VARIABLE);
 
     private static final String CONFLICT_MESSAGE =
             "conflicting environment variable is shadowed by corresponding command-line"

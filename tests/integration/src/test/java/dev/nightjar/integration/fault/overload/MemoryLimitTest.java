@@ -98,6 +98,27 @@ class MemoryLimitTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
+            # MiB | percent | JVM option | exit code | output or error
+            3072  | ''      | ''     | 0 | -Xmx1464m -XX:MaxDirectMemorySize=1464m -Dnightjar.maxOffHeapBytes=1493172224
+            3072  | 90      | ''     | 0 | -Xmx2635m -XX:MaxDirectMemorySize=2635m -Dnightjar.maxOffHeapBytes=265289728
+            3072  | 91      | ''     | 1 | a number from 50 to 90
+            3072  | 49      | ''     | 1 | a number from 50 to 90
+            3072  | 80%     | ''     | 1 | a number from 50 to 90
+            3072  | 80      | -Xmx1g | 1 | no effect if a JVM option sets the heap size
+            176   | 51      | ''     | 0 | -Xmx56m
+            176   | 52      | ''     | 1 | less than 16 MiB for network buffers and keys
+            """)
+    void heap_percent_divides_the_same_total_or_stops_the_start(
+            int limitMib, String percent, String option, int exitCode, String expected) {
+        String commands = "NIGHTJAR_HEAP_PERCENT=%s limit_mib=%d memory_options=; size_memory; echo $memory_options";
+        Commands.Result result = LimitedServer.runScript(directory, commands.formatted(percent, limitMib), option);
+
+        assertThat(result.exitCode()).isEqualTo(exitCode);
+        assertThat(result.output() + result.errors()).contains(expected);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
             # MiB | set by the caller  | arenas and mmap threshold
             176   | :                  | 1 131072
             512   | :                  | 4 131072
