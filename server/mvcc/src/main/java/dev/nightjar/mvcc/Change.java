@@ -108,7 +108,11 @@ public final class Change {
 
     /** Returns the estimated heap size, for charging against a memory budget. */
     public long chargedBytes() {
-        return OVERHEAD_BYTES + key.length + (long) keyValueBytes + (record == null ? stamp.length : 0);
+        return chargedBytes(key, keyValueBytes, record == null ? stamp.length : 0);
+    }
+
+    static long chargedBytes(byte[] key, int keyValueBytes, int stampBytes) {
+        return OVERHEAD_BYTES + key.length + (long) keyValueBytes + stampBytes;
     }
 
     public long revision() {

@@ -184,6 +184,11 @@ public abstract sealed class StoreWriter extends StoreReader permits MvccStore {
         writeState.compact(revision);
     }
 
+    /** Lowers the size of the changes that {@link #commit} returns, until the next call. The others are not copied. */
+    public void limitListedBytes(long bytes) {
+        writeState.batch.limitListedBytes(bytes);
+    }
+
     /** Returns the size of the pending frame, or 0 if there is nothing to commit. */
     public long uncommittedBytes() {
         return writeState.batch.uncommittedBytes();

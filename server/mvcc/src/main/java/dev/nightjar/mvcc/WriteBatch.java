@@ -12,6 +12,7 @@ import dev.nightjar.mvcc.storage.Frame.RecordFields;
 import dev.nightjar.mvcc.storage.FrameInfo;
 import dev.nightjar.mvcc.storage.RecordStore;
 import dev.nightjar.mvcc.storage.StoredRecord;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
@@ -42,6 +43,7 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
 
     private List<Change> changes = new ArrayList<>();
     private long listedBytes;
+    private long wantedBytes = Long.MAX_VALUE;
     /** Changes up to this revision are omitted from the list; 0 if none are. */
     private long omittedRevision;
 
@@ -118,20 +120,32 @@ final class WriteBatch implements IndexSnapshot.FrameCounter {
     void addChange(RecordFields fields, boolean delete, byte[] key, long address, long previousAddress) {
         long revision = fields.revision;
         Frame pending = frame();
-        digest = HistoryDigest.afterChange(digest, delete, pending.bodyView(address));
+        ByteBuffer body = pending.bodyView(address);
+        long bytes = Change.chargedBytes(key, body.remaining(), fields.stamp.length);
+        digest = HistoryDigest.afterChange(digest, delete, body);
         if (revision > omittedRevision) {
-            Change change = new Change(
-                    revision, fields.sub, delete, key, pending.body(address), previousAddress, fields.stamp, scopes);
-            listedBytes += change.chargedBytes();
-            if (listedBytes > maxListedBytes) {
+            listedBytes += bytes;
+            if (listedBytes > Math.min(maxListedBytes, wantedBytes)) {
                 omittedRevision = revision;
                 changes = new ArrayList<>();
                 listedBytes = 0;
             } else {
-                changes.add(change);
+                changes.add(new Change(
+                        revision,
+                        fields.sub,
+                        delete,
+                        key,
+                        pending.body(address),
+                        previousAddress,
+                        fields.stamp,
+                        scopes));
             }
         }
         bytesInUse.addAndGet(pending.nextAddress() - address);
+    }
+
+    void limitListedBytes(long bytes) {
+        wantedBytes = bytes;
     }
 
     long uncommittedBytes() {

@@ -380,6 +380,19 @@ class MvccStoreTest {
     }
 
     @Test
+    void commit_lists_changes_up_to_the_lowered_limit() throws IOException {
+        try (MvccStore store = MvccStore.open(records)) {
+            long bytes = put(store, "k", "v").chargedBytes();
+            store.limitListedBytes(bytes);
+            assertThat(put(store, "k", "w").isGap()).isFalse();
+            store.limitListedBytes(bytes - 1);
+            assertThat(put(store, "k", "x").isGap()).isTrue();
+            store.limitListedBytes(Long.MAX_VALUE);
+            assertThat(put(store, "k", "y").isGap()).isFalse();
+        }
+    }
+
+    @Test
     void commit_replaces_an_oversized_revision_with_a_gap_marker() throws IOException {
         try (MvccStore store = MvccStore.open(records)) {
             int keys = (int) (WriteBatch.DEFAULT_LISTED_BYTES / Change.OVERHEAD_BYTES);

@@ -86,13 +86,19 @@ public final class ProtoParser {
         return parse(parser, ByteBuffer.wrap(bytes));
     }
 
-    /** Like {@link #parse(Parser, byte[])}, but bytes fields are views of the array, which must not change. */
-    public static <M extends Message> M parseAliased(Parser<M> parser, byte[] bytes)
+    /** Like {@link #parse(Parser, ByteBuffer)}, but bytes fields are views of the buffer, which must not change. */
+    public static <M extends Message> M parseAliased(Parser<M> parser, ByteBuffer bytes)
             throws InvalidProtocolBufferException {
         CodedInputStream in = UnsafeByteOperations.unsafeWrap(bytes).newCodedInput();
         in.enableAliasing(true);
         in.setRecursionLimit(MAX_DEPTH);
         return DiscardUnknownFieldsParser.wrap(parser).parseFrom(in);
+    }
+
+    /** See {@link #parseAliased(Parser, ByteBuffer)}. */
+    public static <M extends Message> M parseAliased(Parser<M> parser, byte[] bytes)
+            throws InvalidProtocolBufferException {
+        return parseAliased(parser, ByteBuffer.wrap(bytes));
     }
 
     private static CodedInputStream input(ByteBuffer bytes) {

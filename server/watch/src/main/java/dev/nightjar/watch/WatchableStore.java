@@ -66,12 +66,24 @@ public final class WatchableStore {
      * thread only.
      */
     public void append(List<Change> changes) {
-        long neededRevision = Long.MAX_VALUE;
-        for (WatchShard shard : shards) {
-            neededRevision = Math.min(neededRevision, shard.neededRevision());
-        }
-        recent.trim(recent.bytes() > maxHistoryBytes ? Long.MAX_VALUE : neededRevision);
+        recent.trim(recent.bytes() > maxHistoryBytes ? Long.MAX_VALUE : neededRevision());
         recent.append(changes);
+    }
+
+    /**
+     * Returns how many bytes of a batch's changes are worth passing to {@link #append}. Without watchers, the next batch
+     * trims the rest. A watcher that needs omitted changes reads them from the store. Apply thread only.
+     */
+    public long wantedBytes() {
+        return neededRevision() == Long.MAX_VALUE ? EventHistory.TRIMMED_BYTES : Long.MAX_VALUE;
+    }
+
+    private long neededRevision() {
+        long revision = Long.MAX_VALUE;
+        for (WatchShard shard : shards) {
+            revision = Math.min(revision, shard.neededRevision());
+        }
+        return revision;
     }
 
     /** Returns the size of the recent changes, and drops them with the next write if it exceeds a limit. Thread-safe. */

@@ -5,7 +5,7 @@
 package dev.nightjar.member.metrics;
 
 import dev.nightjar.state.apply.Applier.ApplyObserver;
-import dev.nightjar.state.apply.CommandType;
+import dev.nightjar.state.apply.CommandCodec.Command;
 import dev.nightjar.state.apply.Result;
 import io.prometheus.metrics.core.datapoints.DistributionDataPoint;
 import java.time.Duration;
@@ -30,12 +30,12 @@ public final class ApplyMetrics implements ApplyObserver {
     }
 
     @Override
-    public void onApplied(CommandType type, byte[] body, Result result, long nanos) {
+    public void onApplied(Command command, Result result, long nanos) {
         boolean success = !(result instanceof Result.Failed);
         (success ? successes : failures)
                 .computeIfAbsent(
-                        type.label(body), op -> metrics.applyDuration.labelValues(op, Boolean.toString(success), "v3"))
+                        command.label(), op -> metrics.applyDuration.labelValues(op, Boolean.toString(success), "v3"))
                 .observe(Metrics.seconds(nanos));
-        slowApplies.onApply(type, body, result, nanos);
+        slowApplies.onApply(command, result, nanos);
     }
 }

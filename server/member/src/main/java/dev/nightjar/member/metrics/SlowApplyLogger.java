@@ -6,7 +6,7 @@ package dev.nightjar.member.metrics;
 
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
-import dev.nightjar.state.apply.CommandType;
+import dev.nightjar.state.apply.CommandCodec.Command;
 import dev.nightjar.state.apply.RequestText;
 import dev.nightjar.state.apply.Result;
 import io.prometheus.metrics.core.datapoints.CounterDataPoint;
@@ -29,9 +29,9 @@ final class SlowApplyLogger {
         this.counter = metrics.slowApplies;
     }
 
-    void onApply(CommandType type, byte[] body, Result result, long nanos) {
+    void onApply(Command command, Result result, long nanos) {
         if (nanos > thresholdNanos) {
-            LoggingEventBuilder warning = warning(nanos, "", RequestText.ofCommand(type, body));
+            LoggingEventBuilder warning = warning(nanos, "", RequestText.ofCommand(command.type(), command.body()));
             (result instanceof Result.Failed failed
                             ? warning.addKeyValue("error", failed.error().text())
                             : warning.addKeyValue("response", "size:" + responseBytes(result)))

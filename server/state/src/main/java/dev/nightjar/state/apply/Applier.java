@@ -73,14 +73,14 @@ public final class Applier {
             }
 
             @Override
-            public void onApplied(CommandType type, byte[] body, Result result, long nanos) {}
+            public void onApplied(Command command, Result result, long nanos) {}
         };
 
         /** Returns the time of the clock that commands are measured with. */
         long nanoTime();
 
         /** Called after a command has been applied or rejected. */
-        void onApplied(CommandType type, byte[] body, Result result, long nanos);
+        void onApplied(Command command, Result result, long nanos);
     }
 
     private final StoreWriter store;
@@ -175,13 +175,14 @@ public final class Applier {
         }
         int count = CommandCodec.readEntryHeader(entry);
         kv.beginEntry(millis);
+        store.limitListedBytes(watches.wantedBytes());
         long startNanos = observer.nanoTime();
         for (int i = 0; i < count; i++) {
             Command command = CommandCodec.readCommand(entry);
             try {
                 Result result = dispatch(index, millis, command, reservations.get());
                 long endNanos = observer.nanoTime();
-                observer.onApplied(command.type(), command.body(), result, endNanos - startNanos);
+                observer.onApplied(command, result, endNanos - startNanos);
                 startNanos = endNanos;
                 results.accept(result);
             } catch (IOException e) {
@@ -271,7 +272,7 @@ public final class Applier {
         if (registries.standby().isReadOnly() && isClientWrite(command)) {
             return new Result.Failed(ApiError.STANDBY);
         }
-        byte[] body = command.body();
+        ByteBuffer body = command.bodyView();
         RequestPermissions permissions = registries.permissions(command.caller());
         kv.setAuthor(command.caller().author());
         return switch (command.type()) {
@@ -280,9 +281,9 @@ public final class Applier {
             case TXN -> txn(parse(TxnRequest.parser(), body), permissions, reservation);
             case COMPACTION -> compact(parse(CompactionRequest.parser(), body).getRevision());
             case LEASE_GRANT, LEASE_REVOKE, LEASE_EXPIRE, AUTH -> changeRows(index, millis, command, permissions);
-            case LEASE_RENEW -> leaseRenew(LeaseRenewals.decode(body));
+            case LEASE_RENEW -> leaseRenew(LeaseRenewals.decode(command.body()));
             case LEASE_CLOCK -> {
-                lessor.applyTimestamp(LeaseCommand.decode(body).millis());
+                lessor.applyTimestamp(LeaseCommand.decode(command.body()).millis());
                 yield new Result.Leased(store.currentRevision(), 0);
             }
             case ALARM -> alarm(parse(AlarmRequest.parser(), body));
@@ -291,16 +292,16 @@ public final class Applier {
                 registries.epochs().startEpoch();
                 yield new Result.Ok(store.currentRevision());
             }
-            case MEMBER_CHANGE -> changeMembers(MemberChange.decode(body));
+            case MEMBER_CHANGE -> changeMembers(MemberChange.decode(command.body()));
             case DOWNGRADE -> downgrade(parse(DowngradeRequest.parser(), body));
             case STANDBY -> okOrFailed(standby.apply(index, term, millis, parse(StandbyCommand.parser(), body)));
-            case REVISION_BUMP -> bumpRevision(body, millis);
+            case REVISION_BUMP -> bumpRevision(command.body(), millis);
             case FORCE_NEW_CLUSTER -> {
-                ForcedCluster.decode(body).applyTo(store, registries);
+                ForcedCluster.decode(command.body()).applyTo(store, registries);
                 yield new Result.MembersChanged(registries.members().all());
             }
             case CLUSTER_VERSION -> {
-                registries.version().set(new String(body, StandardCharsets.US_ASCII));
+                registries.version().set(new String(command.body(), StandardCharsets.US_ASCII));
                 yield new Result.Ok(store.currentRevision());
             }
         };

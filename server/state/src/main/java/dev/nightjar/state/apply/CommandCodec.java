@@ -143,7 +143,22 @@ public final class CommandCodec {
         }
     }
 
-    record Command(CommandType type, Caller caller, byte[] body) {}
+    /**
+     * A command of an entry.
+     *
+     * @param bodyView shares the entry's memory, and must not be modified or kept after the entry has been applied
+     */
+    public record Command(CommandType type, Caller caller, ByteBuffer bodyView) {
+        /** Returns a copy of the body. */
+        public byte[] body() {
+            return readBytes(bodyView.duplicate(), bodyView.remaining());
+        }
+
+        /** See {@link CommandType#label(byte[])}. */
+        public String label() {
+            return type == CommandType.AUTH ? type.label(body()) : type.label();
+        }
+    }
 
     static Command readCommand(ByteBuffer in) {
         int first = in.get() & 0xff;
@@ -156,7 +171,10 @@ public final class CommandCodec {
         if ((first & HAS_AUTHOR) != 0) {
             caller = caller.withOrigin(new Author(ByteString.copyFrom(readBytes(in, in.get() & 0xff))));
         }
-        return new Command(type, caller, readBytes(in));
+        int length = readLength(in);
+        ByteBuffer body = in.slice(in.position(), length);
+        in.position(in.position() + length);
+        return new Command(type, caller, body);
     }
 
     /** Skips the next command without copying it, and reports its type and the position of its body. */
@@ -211,7 +229,7 @@ public final class CommandCodec {
             for (int i = 0; i < count; i++) {
                 Command command = readCommand(in);
                 try {
-                    var _ = decode(command.type, command.body);
+                    var _ = decode(command);
                 } catch (IOException | RuntimeException e) {
                     throw new IllegalStateException("invalid " + command.type + " command: " + e.getMessage(), e);
                 }
@@ -226,8 +244,9 @@ public final class CommandCodec {
         }
     }
 
-    private static Object decode(CommandType type, byte[] body) throws IOException {
-        return switch (type) {
+    private static Object decode(Command command) throws IOException {
+        ByteBuffer body = command.bodyView;
+        return switch (command.type) {
             case PUT -> {
                 PutRequest put = ProtoParser.parseAliased(PutRequest.parser(), body);
                 yield requireValid(put, RequestChecks.check(put));
@@ -242,21 +261,22 @@ public final class CommandCodec {
             }
             case COMPACTION -> ProtoParser.parse(CompactionRequest.parser(), body);
             case MEMBER_SET -> ProtoParser.parse(Member.parser(), body);
-            case MEMBER_CHANGE -> MemberChange.decode(body);
+            case MEMBER_CHANGE -> MemberChange.decode(command.body());
             case ALARM -> ProtoParser.parse(AlarmRequest.parser(), body);
-            case LEASE_GRANT -> LeaseCommand.decode(body);
+            case LEASE_GRANT -> LeaseCommand.decode(command.body());
             case LEASE_REVOKE -> ProtoParser.parse(LeaseRevokeRequest.parser(), body);
             case AUTH -> {
-                AuthChange change = AuthChange.of(body);
-                yield change == AuthChange.LOGIN ? AuthChange.Login.decode(body) : change.parse(body);
+                byte[] bytes = command.body();
+                AuthChange change = AuthChange.of(bytes);
+                yield change == AuthChange.LOGIN ? AuthChange.Login.decode(bytes) : change.parse(bytes);
             }
             case DOWNGRADE -> ProtoParser.parse(DowngradeRequest.parser(), body);
             case STANDBY -> {
-                StandbyCommand command = ProtoParser.parse(StandbyCommand.parser(), body);
-                yield requireValid(command, command.hasBegin() ? null : ApiError.NOT_LEADER);
+                StandbyCommand standby = ProtoParser.parse(StandbyCommand.parser(), body);
+                yield requireValid(standby, standby.hasBegin() ? null : ApiError.NOT_LEADER);
             }
             case REVISION_BUMP -> {
-                long revision = ByteBuffer.wrap(body).getLong();
+                long revision = body.getLong(0);
                 yield requireValid(revision, revision > StoreRestore.MAX_REVISION ? ApiError.FUTURE_REVISION : null);
             }
             case CLUSTER_VERSION, LEASE_EXPIRE, LEASE_RENEW, LEASE_CLOCK ->
