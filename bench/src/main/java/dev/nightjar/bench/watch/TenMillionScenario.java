@@ -26,7 +26,7 @@ public final class TenMillionScenario implements Scenario {
     private static final int PUTS_PER_SECOND = 500;
     private static final int BYSTANDER_PUTS_PER_SECOND = 100;
     private static final Duration TIME_LIMIT = Duration.ofMinutes(15);
-    private static final int FIRST_LIMIT_MIB = 4096;
+    private static final int FIRST_LIMIT_MIB = 3072;
     private static final int LIMIT_STEP_MIB = 128;
 
     @Override
