@@ -257,7 +257,7 @@ public final class StoredRecord {
 
     /**
      * The checksum in the header of a put or tombstone, which lets a read verify one record without its frame.
-     * Stateless.
+     * Thread-safe.
      *
      * <p>It is the low 24 bits of a CRC32C, combined with the record's type and address. 24 bits detect every change
      * of one byte in up to 64 KiB.
@@ -273,6 +273,9 @@ public final class StoredRecord {
         private static final int MAX_VALUE_HEADER_BYTES = 6;
 
         private static final long ADDRESS_HASH = 0x9e3779b97f4a7c15L;
+
+        /** Copying a record is cheaper than the four objects of a buffer that views it. */
+        private static final ThreadLocal<byte[]> SCRATCH = ThreadLocal.withInitial(() -> new byte[1024]);
 
         private RecordChecksum() {}
 
@@ -312,8 +315,12 @@ public final class StoredRecord {
         /** Returns the first four bytes of the record as they should be: its type, then the checksum. */
         private static int firstWord(MemorySegment memory, long offset, long end, long address) {
             CRC32C crc = new CRC32C();
-            crc.update(memory.asSlice(offset + Integer.BYTES, end - offset - Integer.BYTES)
-                    .asByteBuffer());
+            byte[] scratch = SCRATCH.get();
+            for (long from = offset + Integer.BYTES; from < end; from += scratch.length) {
+                int length = (int) Math.min(scratch.length, end - from);
+                MemorySegment.copy(memory, ValueLayout.JAVA_BYTE, from, scratch, 0, length);
+                crc.update(scratch, 0, length);
+            }
             int type = Byte.toUnsignedInt(memory.get(ValueLayout.JAVA_BYTE, offset));
             int checksum = (int) crc.getValue() ^ type ^ (int) ((address * ADDRESS_HASH) >>> Integer.SIZE);
             return checksum << Byte.SIZE | type;
