@@ -283,13 +283,8 @@ final class ProgressNotifier {
          */
         private boolean servedInPart;
 
-        /**
-         * Slots below this are yet to be visited. Counting down skips none when a removal shifts watchers to lower
-         * slots.
-         */
-        private int slot;
-
-        private int capacity;
+        /** The watchers below this position in the stream's table are yet to be visited. */
+        private int position;
 
         Task(StreamState stream, Reason reason, long minRevision) {
             this.stream = stream;
@@ -355,27 +350,18 @@ final class ProgressNotifier {
         }
 
         private Outcome visitWatchers(BooleanSupplier canContinue, Consumer<Watcher> visitor) {
-            int newCapacity = stream.watchers().capacity();
-            if (capacity != newCapacity) {
-                // Resizing keeps each watcher at about the same relative position.
-                slot = (int) Math.min(newCapacity, (long) slot * newCapacity / capacity + 1);
-                capacity = newCapacity;
-            }
-            for (int budget = maxResponses; budget > 0 && slot > 0; budget--) {
+            position = Math.min(position, stream.watchers().size());
+            for (int budget = maxResponses; budget > 0 && position > 0; budget--) {
                 if (!canContinue.getAsBoolean()) {
                     return Outcome.SUSPENDED;
                 }
-                Watcher watcher = stream.watchers().elementAt(--slot);
-                if (watcher != null) {
-                    visitor.accept(watcher);
-                }
+                visitor.accept(stream.watchers().element(--position));
             }
-            return slot == 0 ? Outcome.DONE : Outcome.MORE;
+            return position == 0 ? Outcome.DONE : Outcome.MORE;
         }
 
         private void rewind() {
-            capacity = stream.watchers().capacity();
-            slot = capacity;
+            position = stream.watchers().size();
         }
 
         /**

@@ -100,7 +100,7 @@ final class StatsCollector {
         private @Nullable StreamState currentStream;
         private int visits;
         private int streamIndex;
-        private int slot;
+        private int position;
         private long streamCount;
         private long watcherCount;
         private long victimCount;
@@ -158,7 +158,7 @@ final class StatsCollector {
             StreamState stream = streams.get(streamIndex);
             if (stream != currentStream) {
                 currentStream = stream;
-                slot = 0;
+                position = 0;
                 streamCount++;
                 watcherCount += stream.watchers().size();
                 queuedBytes += stream.sink().queuedBytes();
@@ -170,9 +170,9 @@ final class StatsCollector {
                                     addLagging(watcher, Math.max(0, publishedRevision + 1 - revision)));
                 }
             }
-            if (slowest.size() < limit && slot < stream.watchers().capacity()) {
-                Watcher watcher = stream.watchers().elementAt(slot++);
-                if (watcher != null && watcher.reportedState() == WatcherState.SYNCED) {
+            if (slowest.size() < limit && position < stream.watchers().size()) {
+                Watcher watcher = stream.watchers().element(position++);
+                if (watcher.reportedState() == WatcherState.SYNCED) {
                     slowest.add(new Candidate(watcher, lag(watcher)));
                 }
             } else {

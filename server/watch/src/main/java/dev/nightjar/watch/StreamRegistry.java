@@ -21,8 +21,8 @@ final class StreamRegistry {
     private final List<StreamState> open = new ArrayList<>();
     private final ArrayDeque<StreamState> closed = new ArrayDeque<>();
 
-    /** The next slot to release in the watcher table of the first closed stream. */
-    private int reapSlot;
+    /** The next position to release in the watcher table of the first closed stream. */
+    private int reapPosition;
 
     StreamRegistry(VictimGroup victims, ProgressSchedule progress, ShardScheduler scheduler, WatchObserver observer) {
         this.victims = victims;
@@ -82,17 +82,13 @@ final class StreamRegistry {
         int budget = MAX_RELEASES_PER_STEP;
         while (budget > 0 && !closed.isEmpty()) {
             StreamState.WatcherTable table = closed.element().watchers();
-            if (reapSlot == table.capacity()) {
+            if (reapPosition == table.size()) {
                 closed.remove();
-                reapSlot = 0;
-                budget--;
+                reapPosition = 0;
             } else {
-                Watcher watcher = table.elementAt(reapSlot++);
-                if (watcher != null) {
-                    release.accept(watcher);
-                    budget--;
-                }
+                release.accept(table.element(reapPosition++));
             }
+            budget--;
         }
         return !closed.isEmpty();
     }

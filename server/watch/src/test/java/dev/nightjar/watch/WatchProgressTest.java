@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
@@ -28,6 +29,49 @@ class WatchProgressTest {
             WatchLimits.DEFAULT.maxThrottleDelay());
 
     private final WatchScript script = new WatchScript(LIMITS, LIMITS.historyBytes());
+
+    private static WatchScript withOneResponsePerStep() {
+        return new WatchScript(
+                new WatchLimits(
+                        LIMITS.historyBytes(),
+                        new WatchLimits.Dispatch(1000, 1 << 20, 1),
+                        LIMITS.catchUp(),
+                        LIMITS.revision(),
+                        LIMITS.stream(),
+                        LIMITS.progressInterval(),
+                        WatchLimits.DEFAULT.maxThrottleDelay()),
+                LIMITS.historyBytes());
+    }
+
+    @Test
+    void notification_reaches_every_watcher_while_others_come_and_go() {
+        for (int seed = 0; seed < 200; seed++) {
+            Random random = new Random(seed);
+            WatchScript busy = withOneResponsePerStep();
+            List<Long> staying = new ArrayList<>();
+            int watchers = 2 + random.nextInt(90);
+            for (long id = 0; id < watchers; id++) {
+                busy.execute("s create a progress");
+                staying.add(id);
+            }
+            busy.run();
+            long left = TimeUnit.MILLISECONDS.toNanos(240);
+            while (left > 0) {
+                left = busy.timer().advance(left);
+                while (busy.loop().runOne()) {
+                    if (seed % 2 == 0 && staying.size() > 1) {
+                        busy.execute("s cancel " + staying.remove(random.nextInt(staying.size())));
+                    } else if (watchers++ < 200) {
+                        busy.execute("s create b");
+                    }
+                }
+            }
+            assertThat(busy.takeOutput())
+                    .as("seed " + seed)
+                    .containsAll(
+                            staying.stream().map("s %d progress @1"::formatted).toList());
+        }
+    }
 
     @Test
     void idle_progress_watcher_is_notified_each_period() {
@@ -47,17 +91,7 @@ class WatchProgressTest {
 
     @Test
     void flood_of_requests_does_not_starve_periodic_progress() {
-        WatchLimits.Dispatch dispatch = new WatchLimits.Dispatch(1000, 1 << 20, 1);
-        WatchScript busy = new WatchScript(
-                new WatchLimits(
-                        LIMITS.historyBytes(),
-                        dispatch,
-                        LIMITS.catchUp(),
-                        LIMITS.revision(),
-                        LIMITS.stream(),
-                        LIMITS.progressInterval(),
-                        WatchLimits.DEFAULT.maxThrottleDelay()),
-                LIMITS.historyBytes());
+        WatchScript busy = withOneResponsePerStep();
         busy.check("""
                 > idle create a progress
                 idle 0 created @1
@@ -183,11 +217,11 @@ class WatchProgressTest {
                 > put b 2
                 > s allow all
                 s 2 @2 PUT b=2 c2 m2 v1
-                s 1 progress @2
                 s 2 progress @2
+                s 1 progress @2
                 s 4 progress @2
-                s 1 progress @2
                 s 2 progress @2
+                s 1 progress @2
                 """);
     }
 
@@ -323,8 +357,8 @@ class WatchProgressTest {
                 > run
                 s 13 @2 PUT b=2 c2 m2 v1
                 > s progress
-                s 11 progress @2
                 s 13 progress @2
+                s 11 progress @2
                 > s cancel 12
                 s 12 canceled @2
                 > s progress

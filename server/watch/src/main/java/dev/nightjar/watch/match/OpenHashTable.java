@@ -67,13 +67,21 @@ public abstract class OpenHashTable<E> {
         }
     }
 
-    /** Returns the number of slots. An iteration by slot may skip or repeat elements if the table is modified. */
-    public final int capacity() {
+    final int capacity() {
         return slots.length;
     }
 
-    public final @Nullable E elementAt(int slot) {
+    protected final @Nullable E elementAt(int slot) {
         return slots[slot] == 0 ? null : element(positionAt(slot));
+    }
+
+    /**
+     * Returns the element at a position below {@link #size}. Elements only move to lower positions, so a descending
+     * iteration skips none, even if the table is modified. It may repeat one for each removal.
+     */
+    @SuppressWarnings("unchecked")
+    public final E element(int position) {
+        return (E) Objects.requireNonNull(elements[position]);
     }
 
     /** Visits all elements in no particular order. The visitor must not modify the table. */
@@ -117,12 +125,7 @@ public abstract class OpenHashTable<E> {
         return (slots[slot] & (slots.length - 1)) - 1;
     }
 
-    @SuppressWarnings("unchecked")
-    private E element(int position) {
-        return (E) Objects.requireNonNull(elements[position]);
-    }
-
-    /** Uses the highest bits, so that resizing keeps each element at about the same relative position. */
+    /** Uses the highest bits of the hash; the tag uses low ones. */
     private int home(long hash) {
         return (int) (spread(hash) >>> (1 + Long.numberOfLeadingZeros(slots.length)));
     }
