@@ -110,8 +110,9 @@ class MemoryLimitTest {
             """)
     void heap_percent_divides_the_same_total_or_stops_the_start(
             int limitMib, String percent, String option, int exitCode, String expected) {
-        String commands = "NIGHTJAR_HEAP_PERCENT=%s limit_mib=%d memory_options=; size_memory; echo $memory_options";
-        Commands.Result result = LimitedServer.runScript(directory, commands.formatted(percent, limitMib), option);
+        String commands = "NIGHTJAR_HEAP_PERCENT=%s limit_mib=%d memory_options=; size_memory; echo $memory_options"
+                .formatted(percent, limitMib);
+        Commands.Result result = LimitedServer.runScript(directory, commands, option);
 
         assertThat(result.exitCode()).isEqualTo(exitCode);
         assertThat(result.output() + result.errors()).contains(expected);
