@@ -7,13 +7,10 @@ package dev.nightjar.spring;
 import dev.nightjar.NightjarException;
 import dev.nightjar.Store;
 import dev.nightjar.client.NightjarClient;
-import dev.nightjar.recipes.LeaderElection;
-import dev.nightjar.recipes.SessionSupplier;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Supplier;
-import net.javacrumbs.shedlock.core.LockProvider;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
@@ -32,8 +29,8 @@ import org.springframework.cloud.context.scope.refresh.RefreshScope;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.Lazy;
-import org.springframework.integration.support.locks.LockRegistry;
 
 /**
  * Provides the client and its store, and also a health indicator, metrics, locks and live refresh if their libraries
@@ -41,6 +38,7 @@ import org.springframework.integration.support.locks.LockRegistry;
  */
 @AutoConfiguration(afterName = "org.springframework.cloud.autoconfigure.RefreshAutoConfiguration")
 @EnableConfigurationProperties(NightjarProperties.class)
+@Import(LocksConfiguration.class)
 public final class NightjarAutoConfiguration {
     private static final String HEALTH_ENABLED =
             "${management.health.nightjar.enabled:${management.health.defaults.enabled:true}}";
@@ -68,22 +66,6 @@ public final class NightjarAutoConfiguration {
     @ConditionalOnMissingBean
     Store nightjarStore(Connection connection) {
         return connection.store();
-    }
-
-    @Bean
-    @ConditionalOnProperty("nightjar.election.name")
-    ElectionCandidate nightjarElectionCandidate(
-            Store store, NightjarProperties properties, ConfigurableApplicationContext context) {
-        String name = context.getEnvironment().getRequiredProperty("nightjar.election.name");
-        return new ElectionCandidate(
-                new LeaderElection(store, name, properties.locks().ttl()), context);
-    }
-
-    @Bean
-    @Lazy
-    @ConditionalOnMissingBean
-    SessionSupplier nightjarSessions(Store store, NightjarProperties properties) {
-        return new SessionSupplier(store, properties.locks().ttl());
     }
 
     private static NightjarClient connect(NightjarProperties properties, ObjectProvider<SslBundles> bundles) {
@@ -157,28 +139,6 @@ public final class NightjarAutoConfiguration {
         @ConditionalOnMissingBean
         Store nightjarStore(ClientMetrics metrics) {
             return metrics.timedStore();
-        }
-    }
-
-    @Configuration(proxyBeanMethods = false)
-    @ConditionalOnClass(LockProvider.class)
-    static class ShedLock {
-        @Bean
-        @Lazy
-        @ConditionalOnMissingBean
-        LockProvider nightjarLockProvider(Store store, NightjarProperties properties) {
-            return new NightjarLockProvider(store, properties.locks().prefix());
-        }
-    }
-
-    @Configuration(proxyBeanMethods = false)
-    @ConditionalOnClass(LockRegistry.class)
-    static class Integration {
-        @Bean
-        @Lazy
-        @ConditionalOnMissingBean(LockRegistry.class)
-        NightjarLockRegistry nightjarLockRegistry(SessionSupplier sessions, NightjarProperties properties) {
-            return new NightjarLockRegistry(sessions, properties.locks().prefix());
         }
     }
 
