@@ -6,7 +6,9 @@ package dev.nightjar.recipes;
 
 import dev.nightjar.AuthException;
 import dev.nightjar.Bytes;
-import dev.nightjar.KeyValue;
+import dev.nightjar.CompactedException;
+import dev.nightjar.Compare;
+import dev.nightjar.Event;
 import dev.nightjar.LeaseNotFoundException;
 import dev.nightjar.NightjarException;
 import dev.nightjar.NoSpaceException;
@@ -15,9 +17,17 @@ import dev.nightjar.OutcomeUnknownException;
 import dev.nightjar.Result;
 import dev.nightjar.Store;
 import dev.nightjar.UnavailableException;
+import dev.nightjar.WatchBatch;
 import dev.nightjar.WatchListener;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -26,22 +36,35 @@ import org.slf4j.LoggerFactory;
  * One attempt to acquire a lock or leadership, from creating its key to deleting it. Thread-safe.
  *
  * <p>All requests are made in sequence on the threads of the session. The caller waits only for signals, so a timeout,
- * an interrupt or the end of the session takes effect at once, and does not make the outcome of a write unknown. The
- * contender watches its own key and that of its predecessor, so a release wakes one waiter.
+ * an interrupt or the end of the session takes effect at once, and does not make the outcome of a write unknown.
+ *
+ * <p>A waiter near the front of the {@link LockQueue} watches all deletions under the name, and so learns that it holds
+ * the lock without another request. One further back watches only a few keys, so a release wakes few waiters.
+ *
+ * <p>An attempt that is bound to give up stays out of the queue, where it would cost two writes and could keep a free
+ * lock from others. That is an attempt without a timeout to wait, or one whose session has already timed out behind the
+ * current holder.
  */
 final class Contender {
     private static final Logger LOG = LoggerFactory.getLogger(Contender.class);
+
+    static final long FOREVER = Long.MAX_VALUE;
+
+    /** A holder starts to watch its key after this time, which most locks do not last. */
+    private static final long WATCH_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
     private final Session session;
     private final Store store;
     private final QueueLayout layout;
     private final Bytes key;
+    private final int limit;
     private final Bytes value;
+    private final long timeoutNanos;
 
     /** It is known whether the contender has to wait, or it has ended. */
     private final Signal checked = new Signal();
 
-    /** The contender is first in the queue, or has ended. */
+    /** The contender holds the lock, or has ended. */
     private final Signal decided = new Signal();
 
     private final Signal ended = new Signal();
@@ -52,28 +75,43 @@ final class Contender {
     /** The create revision of the key; 0 while there is none. Constant once acquired. */
     private volatile long revision;
 
+    /** The token of the holder behind which the session has timed out before, while that matters; otherwise 0. */
+    private volatile long stalledBehind;
+
+    /** The token of the newest holder that this contender has had to wait for, or 0. */
+    private volatile long blocker;
+
+    /** The revision at which the lock was seen to be held, until the key is watched from there; otherwise 0. */
+    private volatile long heldAt;
+
+    private volatile boolean watchDelayed;
     private volatile boolean acquired;
     private volatile @Nullable RuntimeException failure;
 
     /** Whether a request was denied since the last success. A change of users or roles can deny a single one. */
     private volatile boolean denied;
 
-    private Contender(Session session, QueueLayout layout, Bytes value) {
+    private Contender(Session session, QueueLayout layout, Bytes key, int limit, Bytes value, long timeoutNanos) {
         this.session = session;
         this.layout = layout;
+        this.key = key;
+        this.limit = limit;
         this.value = value;
+        this.timeoutNanos = timeoutNanos;
         store = session.store();
-        key = layout.key(session.leaseId());
+        stalledBehind = timeoutNanos == FOREVER ? 0 : session.lockKeys().stalledBehind(layout.name());
     }
 
-    static Contender start(Session session, QueueLayout layout, Bytes value) {
-        Contender contender = new Contender(session, layout, value);
-        contender.run();
-        return contender;
+    static Contender forLock(Session session, QueueLayout layout, Bytes key, int limit, long timeoutNanos) {
+        return new Contender(session, layout, key, limit, Bytes.EMPTY, timeoutNanos).run();
     }
 
-    /** Waits to be first, and otherwise leaves the queue. Returns false after the timeout or {@link #cancel}. */
-    boolean acquire(long timeoutNanos) throws InterruptedException {
+    static Contender forElection(Session session, QueueLayout layout, Bytes value) {
+        return new Contender(session, layout, layout.key(session.leaseId()), 1, value, FOREVER).run();
+    }
+
+    /** Waits for the lock, and otherwise leaves the queue. Returns false after the timeout or {@link #cancel}. */
+    boolean acquire() throws InterruptedException {
         Scheduler scheduler = session.scheduler();
         long graceEnd;
         try {
@@ -86,6 +124,7 @@ final class Contender {
         }
         boolean responded = checked.hasFired();
         if (acquired && session.isValid()) {
+            session.lockKeys().forgetStall(layout.name());
             return true;
         }
         cancel();
@@ -100,8 +139,15 @@ final class Contender {
             throw new UnavailableException(
                     "timed out before the store reported the current owner of \"" + layout.name() + "\"", null);
         }
+        if (hasWaited()) {
+            session.lockKeys().recordStall(layout.name(), blocker);
+        }
         cleanedUp.await(scheduler, graceEnd - scheduler.nanoTime());
         return false;
+    }
+
+    boolean hasWaited() {
+        return blocker != 0;
     }
 
     Session session() {
@@ -152,7 +198,7 @@ final class Contender {
         }
     }
 
-    private void run() {
+    private Contender run() {
         WatchListener.Registration sessionListener = session.ended().onFire(this::lose);
         LockKeys.Claim claim = new LockKeys.Claim(key, new Signal(), ended);
         Step first = new Step(Signal.any(claim.granted(), ended), this::step);
@@ -178,22 +224,22 @@ final class Contender {
             checked.fire();
         }
         first.run(session.executor(), cleanUp);
+        return this;
     }
 
     private @Nullable Step step() {
         if (ended.hasFired()) {
             return null;
         }
-        Op.Range read = Op.range(layout.range()).withKeysOnly();
         try {
-            Signal changed = follow(revision == 0 ? enqueue(read) : store.range(read));
+            Signal changed = heldAt != 0 ? hold() : revision == 0 ? enter() : follow(read());
             denied = false;
             return new Step(changed, this::step);
         } catch (NightjarException e) {
             if (e instanceof OutcomeUnknownException || e instanceof NoSpaceException) {
                 suspectKey(); // etcd applies the write that exceeds its quota
             }
-            if (!acquired && !(e instanceof UnavailableException)) {
+            if (!acquired && !(e instanceof UnavailableException || e instanceof CompactedException)) {
                 throw e; // a holder keeps the lock through other errors
             }
             if (e instanceof AuthException denial) {
@@ -217,39 +263,114 @@ final class Contender {
         return new Step(released.orAfter(session.scheduler(), session.marginNanos()), this::step);
     }
 
-    private Result.Range enqueue(Op.Range read) {
-        Result.Txn result = store.txn(Op.when(LockKeys.createdAt(key, 0))
-                .then(Op.put(key, value).withLease(session.leaseId()), read)
-                .orElse(read));
+    /** Joins the queue, unless that is pointless. Like the following methods, returns the signal for the next step. */
+    private Signal enter() {
+        if (timeoutNanos > 0 && stalledBehind == 0) {
+            return follow(enqueue());
+        }
+        LockQueue queue = stalledBehind == 0 ? enqueue(layout.hasNoLeases()) : read();
+        if (revision == 0 && queue.admits(limit)) {
+            queue = enqueue(layout.hasNoKeyCreatedAfter(queue.revision()));
+        }
+        if (revision != 0 || queue.indexOf(key) >= 0) {
+            return follow(queue);
+        }
+        if (queue.admits(limit) || (timeoutNanos > 0 && queue.newestHolder() != stalledBehind)) {
+            return follow(enqueue());
+        }
+        blocker = queue.newestHolder();
+        if (timeoutNanos <= 0) {
+            cancel();
+            return ended;
+        }
+        checked.fire();
+        stalledBehind = 0;
+        Set<Bytes> holders = queue.holders().stream().map(LockQueue.Entry::key).collect(Collectors.toSet());
+        return DeletionWatch.start(
+                store, layout.range(), queue.revision(), batch -> !Collections.disjoint(holders, keys(batch)), ended);
+    }
+
+    private LockQueue read() {
+        return layout.complete(store, store.range(layout.firstRead()), key);
+    }
+
+    /** Creates the key if it is missing and the conditions hold, and reads the queue. */
+    private LockQueue enqueue(Compare... conditions) {
+        List<Compare> all = new ArrayList<>(List.of(conditions));
+        all.add(LockKeys.createdAt(key, 0));
+        Op.Range read = layout.firstRead();
+        Op.Put put = Op.put(key, value).withLease(session.leaseId());
+        Result.Txn result = store.txn(new Op.Txn(all, List.of(put, read), List.of(read)));
         if (result.succeeded()) {
             revision = result.revision();
         }
-        return (Result.Range) result.results().get(result.results().size() - 1);
+        return layout.complete(
+                store, (Result.Range) result.results().get(result.results().size() - 1), key);
     }
 
-    /** Acts on the state of the queue, and returns the signal at which it has to be read again. */
-    private Signal follow(Result.Range state) {
-        List<KeyValue> queue = layout.contenders(state.entries());
-        int position = queue.stream().map(KeyValue::key).toList().indexOf(key);
-        if (position < 0 || queue.get(position).createRevision() != revision) {
+    private Signal follow(LockQueue queue) {
+        int position = queue.indexOf(key);
+        if (position < 0 || queue.entries().get(position).token() != revision) {
             if (acquired) {
                 lose();
                 return ended;
             }
             revision = 0;
             if (position >= 0) { // left by an earlier write; a deletion of it may be in flight
-                store.txn(LockKeys.deletion(key, queue.get(position).createRevision()));
+                store.txn(LockKeys.deletion(key, queue.entries().get(position).token()));
             }
             return Signal.fired();
         }
-        if (position == 0) {
-            acquired = true;
-            decided.fire();
+        LockQueue ahead = queue.ahead(position);
+        if (ahead.admits(limit)) {
+            admit(queue.revision());
+            return hold();
         }
+        blocker = ahead.newestHolder();
         checked.fire();
-        List<Bytes> keys =
-                position == 0 ? List.of(key) : List.of(queue.get(position - 1).key(), key);
-        return DeletionWatch.start(store, keys, state.revision(), ended);
+        List<Bytes> blockers = new ArrayList<>(ahead.blockers(limit));
+        if (blockers.isEmpty()) {
+            return awaitAdmission(ahead);
+        }
+        blockers.add(key);
+        return DeletionWatch.start(store, blockers, queue.revision(), ended);
+    }
+
+    /** One watch reports all deletions in order, so the key still exists when those ahead of it are gone. */
+    private Signal awaitAdmission(LockQueue ahead) {
+        AtomicReference<LockQueue> remaining = new AtomicReference<>(ahead);
+        Predicate<WatchBatch> until = batch -> {
+            Set<Bytes> deleted = keys(batch);
+            if (deleted.contains(key)) {
+                return true;
+            }
+            if (remaining.updateAndGet(queue -> queue.without(deleted)).admits(limit)) {
+                admit(batch.revision());
+            }
+            return acquired;
+        };
+        return DeletionWatch.start(store, layout.range(), ahead.revision(), until, ended);
+    }
+
+    private static Set<Bytes> keys(WatchBatch batch) {
+        return batch.events().stream().map(Event::key).collect(Collectors.toSet());
+    }
+
+    private void admit(long atRevision) {
+        heldAt = atRevision;
+        acquired = true;
+        checked.fire();
+        decided.fire();
+    }
+
+    private Signal hold() {
+        if (!watchDelayed) {
+            watchDelayed = true;
+            return ended.orAfter(session.scheduler(), WATCH_DELAY_NANOS);
+        }
+        long since = heldAt;
+        heldAt = 0;
+        return DeletionWatch.start(store, List.of(key), since, ended);
     }
 
     /** The key of a lost session is left to its lease, which gives the holder time to stop. */

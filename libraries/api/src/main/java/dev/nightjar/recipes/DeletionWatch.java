@@ -14,21 +14,32 @@ import dev.nightjar.Watch;
 import dev.nightjar.WatchBatch;
 import dev.nightjar.WatchListener;
 import java.util.List;
+import java.util.function.Predicate;
 
-/** Reports the deletion of keys. Used once. */
-record DeletionWatch(Signal changed) implements WatchListener {
-    /**
-     * Returns a signal that fires when a key may have been deleted after a revision, or with {@code cancelled}. The caller
-     * then reads the keys again, which also covers a deletion that was compacted, and reports a lasting error.
-     */
+/**
+ * Reports the deletion of keys with a signal. Used once.
+ *
+ * <p>The signal also fires when the watch fails, or with one of {@code cancelled}. The caller then reads the keys again,
+ * which also covers a deletion that was compacted, and reports a lasting error.
+ */
+record DeletionWatch(Signal changed, Predicate<WatchBatch> until) implements WatchListener {
+    /** Waits for the deletion of any of these keys after a revision. */
     static Signal start(Store store, List<Bytes> keys, long revision, Signal... cancelled) {
-        Signal changed = Signal.any(cancelled);
+        return new DeletionWatch(Signal.any(cancelled), batch -> true)
+                .watch(store, keys.stream().map(KeyRange::of).toList(), revision);
+    }
+
+    /** Passes the deletions in a range after a revision to {@code until}, until that returns true. */
+    static Signal start(Store store, KeyRange range, long revision, Predicate<WatchBatch> until, Signal cancelled) {
+        return new DeletionWatch(Signal.any(cancelled), until).watch(store, List.of(range), revision);
+    }
+
+    private Signal watch(Store store, List<KeyRange> ranges, long revision) {
         try {
-            for (Bytes key : keys) {
+            for (KeyRange range : ranges) {
                 if (!changed.hasFired()) {
-                    Watch watch = Watch.of(KeyRange.of(key)).withOnly(Event.Type.DELETE);
-                    changed.onFire(
-                            store.watch(watch.withStartRevision(revision + 1), new DeletionWatch(changed))::close);
+                    Watch watch = Watch.of(range).withOnly(Event.Type.DELETE);
+                    changed.onFire(store.watch(watch.withStartRevision(revision + 1), this)::close);
                 }
             }
             return changed;
@@ -40,7 +51,9 @@ record DeletionWatch(Signal changed) implements WatchListener {
 
     @Override
     public void onEvents(WatchBatch batch) {
-        changed.fire();
+        if (!changed.hasFired() && until.test(batch)) {
+            changed.fire();
+        }
     }
 
     @Override

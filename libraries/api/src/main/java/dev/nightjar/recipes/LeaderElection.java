@@ -5,12 +5,10 @@
 package dev.nightjar.recipes;
 
 import dev.nightjar.Bytes;
-import dev.nightjar.KeyValue;
 import dev.nightjar.Store;
 import dev.nightjar.UnavailableException;
 import dev.nightjar.WatchListener;
 import java.time.Duration;
-import java.util.Collection;
 import java.util.Objects;
 import java.util.Optional;
 
@@ -65,7 +63,7 @@ public final class LeaderElection {
     /**
      * Creates the election object. Sends no request.
      *
-     * @param name the keys directly under {@code name/} are reserved for the election
+     * @param name the election's keys are under {@code name/}. Other keys there do not affect it, but are read with them
      * @param ttl the time to live of a candidate's session
      * @throws IllegalArgumentException if the name is empty or {@code ttl} is not positive
      */
@@ -96,8 +94,8 @@ public final class LeaderElection {
         Session session = openSession();
         boolean elected = false;
         try {
-            Contender contender = Contender.start(session, layout, value);
-            elected = contender.acquire(Long.MAX_VALUE);
+            Contender contender = Contender.forElection(session, layout, value);
+            elected = contender.acquire();
             if (!elected) {
                 throw session.lostException();
             }
@@ -135,10 +133,10 @@ public final class LeaderElection {
         Bytes bytes = Bytes.of(value);
         SessionLoop loop = new SessionLoop("candidate", store, ttl);
         loop.start(null, session -> {
-            Contender contender = Contender.start(session, layout, bytes);
+            Contender contender = Contender.forElection(session, layout, bytes);
             return new Step(
                     Signal.any(contender.decided(), loop.stopSignal()),
-                    () -> !loop.stopSignal().hasFired() && contender.acquire(0)
+                    () -> !loop.stopSignal().hasFired() && contender.acquire()
                             ? lead(contender, listener, loop)
                             : null);
         });
@@ -177,7 +175,7 @@ public final class LeaderElection {
      * @throws UnavailableException if the connection is suspended for the request timeout
      */
     public Optional<Leader> leader() {
-        return leaderOf(store.range(layout.range()).entries());
+        return leaderOf(layout.read(store));
     }
 
     /**
@@ -188,11 +186,13 @@ public final class LeaderElection {
      * @throws UnavailableException if the first read times out
      */
     public WatchListener.Registration observe(Observer<Optional<Leader>> observer) {
-        return RangeView.observe(store, layout.range(), this::leaderOf, observer);
+        return RangeView.observe(
+                store, layout.range(), keys -> leaderOf(layout.queue(0, keys.stream(), Bytes.EMPTY)), observer);
     }
 
-    private Optional<Leader> leaderOf(Collection<KeyValue> entries) {
-        return layout.contenders(entries).stream()
+    private static Optional<Leader> leaderOf(LockQueue queue) {
+        return queue.entries().stream()
+                .map(LockQueue.Entry::stored)
                 .findFirst()
                 .map(entry -> new Leader(entry.key(), entry.value().toString(), entry.createRevision()));
     }

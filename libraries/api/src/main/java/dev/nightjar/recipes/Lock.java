@@ -29,7 +29,8 @@ import java.util.concurrent.TimeUnit;
  * <p><b>Suspended connection.</b> The holder keeps the lock and waiters keep their positions.
  *
  * <p><b>Lost session.</b> The holder is {@linkplain Ownership#onLost notified}, and current and later attempts throw
- * {@link SessionLostException}.
+ * {@link SessionLostException}. A {@link SessionSupplier} cannot know that its lease has just been revoked, so an attempt
+ * that finds this out before it has had to wait continues with the supplier's next session.
  *
  * <p><b>Lost access.</b> A holder whose permission or password is no longer valid cannot watch its key, so it loses the
  * lock, with a {@linkplain Ownership#failure failure}. If it may not delete the key, the key ends with the session.
@@ -37,12 +38,16 @@ import java.util.concurrent.TimeUnit;
 public final class Lock {
     private final Session session;
     private final QueueLayout layout;
+    private final int limit;
+
+    /** Whether each attempt has a key of its own, instead of the session's one key in etcd's layout. */
+    private final boolean numbered;
 
     /**
      * Creates the lock object. Sends no request.
      *
-     * @param name the keys directly under {@code name/} are reserved for the lock; {@code a} and {@code a/b} are
-     *     independent locks
+     * @param name the lock's keys are under {@code name/}. Other keys there, including those of the lock
+     *     {@code name/other}, do not affect it, but each attempt reads them
      * @throws IllegalArgumentException if the name is empty
      */
     public Lock(Session session, String name) {
@@ -51,7 +56,18 @@ public final class Lock {
 
     /** Like {@link #Lock(Session, String)}, with a name that need not be text. */
     public Lock(Session session, Bytes name) {
+        this(session, name, 1, false);
+    }
+
+    /** Creates a lock for at most {@code limit} holders, whose threads queue individually. */
+    static Lock withLimit(Session session, String name, int limit) {
+        return new Lock(session, Bytes.of(name), limit, true);
+    }
+
+    private Lock(Session session, Bytes name, int limit, boolean numbered) {
         this.session = Objects.requireNonNull(session, "session");
+        this.limit = limit;
+        this.numbered = numbered;
         layout = new QueueLayout(name);
     }
 
@@ -63,10 +79,10 @@ public final class Lock {
      * @throws NightjarException if the store rejects a request, such as for lack of permission or space
      */
     public Ownership lock() throws InterruptedException {
-        return tryLock(Duration.ofNanos(Long.MAX_VALUE)).orElseThrow();
+        return tryLock(Duration.ofNanos(Contender.FOREVER)).orElseThrow();
     }
 
-    /** Acquires the lock if it is free; see {@link #tryLock(Duration)}. */
+    /** Acquires the lock if it is free, and otherwise writes nothing; see {@link #tryLock(Duration)}. */
     public Optional<Ownership> tryLock() throws InterruptedException {
         return tryLock(Duration.ZERO);
     }
@@ -75,14 +91,40 @@ public final class Lock {
      * Like {@link #lock}, with a timeout. If the store is slow or unreachable, the call may exceed the timeout by up to
      * three seconds.
      *
+     * <p>If the session has already given up behind the current holder, the attempt joins the queue only when that holder
+     * releases the lock. So a loop of attempts writes nothing while the holder stays the same.
+     *
      * @param timeout how long to wait for other owners; with zero or less, only a free lock is acquired
      * @return an empty optional if, as far as this client knows, another session or thread still held the lock or was
      *     ahead in the queue
      * @throws UnavailableException if the store did not respond at all; the attempt is withdrawn
      */
     public Optional<Ownership> tryLock(Duration timeout) throws InterruptedException {
+        if (Thread.interrupted()) {
+            throw new InterruptedException();
+        }
         long timeoutNanos = TimeUnit.NANOSECONDS.convert(timeout);
-        Contender contender = Contender.start(session, layout, Bytes.EMPTY);
-        return contender.acquire(timeoutNanos) ? Optional.of(new Ownership(contender)) : Optional.empty();
+        Contender contender = start(session, timeoutNanos);
+        try {
+            return acquire(contender);
+        } catch (SessionLostException e) {
+            SessionSupplier supplier = session.supplier();
+            if (supplier == null || !session.wasRevoked() || contender.hasWaited()) {
+                throw e;
+            }
+            return acquire(
+                    start(timeoutNanos == Contender.FOREVER ? supplier.get() : supplier.get(timeout), timeoutNanos));
+        }
+    }
+
+    private Contender start(Session owner, long timeoutNanos) {
+        Bytes key = numbered
+                ? layout.key(owner.leaseId(), limit, owner.lockKeys().nextSequence())
+                : layout.key(owner.leaseId());
+        return Contender.forLock(owner, layout, key, limit, timeoutNanos);
+    }
+
+    private static Optional<Ownership> acquire(Contender contender) throws InterruptedException {
+        return contender.acquire() ? Optional.of(new Ownership(contender)) : Optional.empty();
     }
 }

@@ -14,6 +14,7 @@ import dev.nightjar.Op;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -25,7 +26,7 @@ import org.slf4j.LoggerFactory;
 /**
  * The lock keys of one session. Thread-safe; the monitor guards the collections and is never held during a request.
  *
- * <p>A session has one key for each lock, so its contenders claim that key one after another.
+ * <p>A session has one key for each exclusive lock, so its contenders claim that key one after another.
  *
  * <p>A put with an unknown outcome may create the key at any later time, even after its contender has cleaned up. Such
  * a key is suspect for the rest of the session, and is deleted whenever it exists without a claim. This cannot hit a
@@ -37,10 +38,17 @@ final class LockKeys {
     /** About ten megabytes. Each stands for a different lock that had a write in flight during a failure. */
     private static final int MAX_SUSPECTS = 100_000;
 
+    private static final int MAX_STALLS = 1000;
+
     private final AsyncStore store;
     private final long leaseId;
     private final Map<Bytes, List<Claim>> claims = new HashMap<>();
     private final Set<Bytes> suspects = new HashSet<>();
+
+    /** For the locks that the session has last given up on, the token of the holder that it gave up behind. */
+    private final Map<Bytes, Long> stalls = new LinkedHashMap<>();
+
+    private long sequence;
 
     /** A contender may write the key once {@code granted} fires, and is only cleaning up once {@code ended} has. */
     record Claim(Bytes key, Signal granted, Signal ended) {}
@@ -48,6 +56,28 @@ final class LockKeys {
     LockKeys(AsyncStore store, long leaseId) {
         this.store = store;
         this.leaseId = leaseId;
+    }
+
+    /** Returns a number for a key that is used once. */
+    synchronized long nextSequence() {
+        return ++sequence;
+    }
+
+    synchronized void recordStall(Bytes name, long holder) {
+        stalls.remove(name);
+        stalls.put(name, holder);
+        if (stalls.size() > MAX_STALLS) {
+            stalls.remove(stalls.keySet().iterator().next());
+        }
+    }
+
+    synchronized void forgetStall(Bytes name) {
+        stalls.remove(name);
+    }
+
+    /** Returns the recorded token, or 0. */
+    synchronized long stalledBehind(Bytes name) {
+        return stalls.getOrDefault(name, 0L);
     }
 
     /** Queues a claim, and returns whether an earlier contender still holds or wants the lock. */

@@ -12,7 +12,7 @@ import dev.nightjar.WatchListener;
 import java.util.Optional;
 
 /**
- * One acquisition of a {@link Lock}, or one term of a leader. Thread-safe, and not tied to a thread.
+ * One acquisition of a {@link Lock} or of a permit, or one term of a leader. Thread-safe, and not tied to a thread.
  *
  * <p>A process can be paused just after it has checked {@link #isHeld}. So protect writes to the store with
  * {@link #guard}, and writes to other systems with {@link #token}.
@@ -29,7 +29,7 @@ public sealed class Ownership implements AutoCloseable permits Leadership {
         return contender.session();
     }
 
-    /** Returns the owner's key: the name, a slash and the lease id in hexadecimal. */
+    /** Returns the owner's key: the name, a slash and the lease id in hexadecimal, with a suffix for a {@link Semaphore} or {@link ReadWriteLock}. */
     public Bytes key() {
         return contender.key();
     }

@@ -71,6 +71,7 @@ public final class Session implements AutoCloseable {
 
     private long renewedAtNanos;
     private volatile String lastError = "";
+    private volatile @Nullable SessionSupplier supplier;
 
     private Session(Store store, Lease lease, long sentAtNanos, Scheduler scheduler) {
         this.scheduler = scheduler;
@@ -195,6 +196,20 @@ public final class Session implements AutoCloseable {
         return executor;
     }
 
+    /** Returns the supplier that has opened this session, if any. */
+    @Nullable
+    SessionSupplier supplier() {
+        return supplier;
+    }
+
+    void setSupplier(SessionSupplier supplier) {
+        this.supplier = supplier;
+    }
+
+    boolean wasRevoked() {
+        return REVOKED.equals(endReason.get());
+    }
+
     SessionLostException lostException() {
         return new SessionLostException(this + " has ended: " + Objects.requireNonNullElse(endReason.get(), expiry()));
     }
@@ -222,8 +237,7 @@ public final class Session implements AutoCloseable {
     private void run() {
         new Step(Signal.fired(), this::step).run(task -> scheduler.schedule(task, 0), error -> {
             lose(error == null ? expiry() : "its renewal has failed with " + error);
-            boolean hasHolders =
-                    !store.isClosed() && !CLOSED.equals(endReason.get()) && !REVOKED.equals(endReason.get());
+            boolean hasHolders = !store.isClosed() && !CLOSED.equals(endReason.get()) && !wasRevoked();
             scheduler.schedule(() -> revoke(1), hasHolders ? marginNanos : 0); // their time to stop
         });
     }

@@ -80,6 +80,7 @@ public final class SessionSupplier implements Supplier<Session>, AutoCloseable {
             return valid;
         }
         Session opened = Session.open(store, ttl, views, scheduler);
+        opened.setSupplier(this);
         try {
             valid = validOr(opened);
             return Objects.requireNonNull(valid);

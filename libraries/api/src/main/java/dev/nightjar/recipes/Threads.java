@@ -8,6 +8,7 @@ import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -21,7 +22,8 @@ import org.slf4j.LoggerFactory;
 final class Threads {
     private static final Logger LOG = LoggerFactory.getLogger(Threads.class);
     private static final int MAX_POOL_THREADS = 64;
-    private static final long KEEP_ALIVE_MILLIS = 1;
+    private static final int MAX_REUSED_THREADS = 16;
+    private static final long KEEP_ALIVE_MILLIS = 200;
     private static final long HEAP_RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     /** Bounded, because the waiting thread may itself be what holds the memory. */
@@ -37,7 +39,7 @@ final class Threads {
             new ScheduledThreadPoolExecutor(1, task -> create("timer", task));
 
     static {
-        TIMER.setKeepAliveTime(200, TimeUnit.MILLISECONDS);
+        TIMER.setKeepAliveTime(KEEP_ALIVE_MILLIS, TimeUnit.MILLISECONDS);
         TIMER.allowCoreThreadTimeOut(true);
     }
 
@@ -67,17 +69,23 @@ final class Threads {
         return () -> threads.newThread(listener).start();
     }
 
-    /** Returns a pool for blocking requests, which needs no shutdown. */
+    /**
+     * Returns a pool for blocking requests, which needs no shutdown. A pool with a queue prefers a new thread to an idle
+     * one, so it only takes what a few reused threads cannot.
+     */
     static Executor newPool(String role) {
-        var pool = new ThreadPoolExecutor(
-                MAX_POOL_THREADS,
-                MAX_POOL_THREADS,
+        ThreadFactory factory = task -> create(role, task);
+        var overflow = new ThreadPoolExecutor(
+                MAX_POOL_THREADS, MAX_POOL_THREADS, 1, TimeUnit.MILLISECONDS, new LinkedBlockingQueue<>(), factory);
+        overflow.allowCoreThreadTimeOut(true);
+        return new ThreadPoolExecutor(
+                0,
+                MAX_REUSED_THREADS,
                 KEEP_ALIVE_MILLIS,
                 TimeUnit.MILLISECONDS,
-                new LinkedBlockingQueue<>(),
-                task -> create(role, task));
-        pool.allowCoreThreadTimeOut(true);
-        return pool;
+                new SynchronousQueue<>(),
+                factory,
+                (task, full) -> overflow.execute(task));
     }
 
     /**
