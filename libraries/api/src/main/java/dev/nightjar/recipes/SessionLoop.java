@@ -4,6 +4,7 @@
  */
 package dev.nightjar.recipes;
 
+import dev.nightjar.LeaseNotFoundException;
 import dev.nightjar.Store;
 import dev.nightjar.UnavailableException;
 import dev.nightjar.WatchListener;
@@ -60,6 +61,20 @@ final class SessionLoop implements WatchListener.Registration {
         runAfter(Signal.fired(), task);
     }
 
+    /** Starts the loop with a task that blocks until its session ends or the {@link #stopSignal} fires. */
+    void startBlocking(Task task) {
+        start(
+                null,
+                current -> new Step(Signal.fired(), () -> {
+                    task.run(current);
+                    return null;
+                }));
+    }
+
+    interface Task {
+        void run(Session session) throws InterruptedException;
+    }
+
     private void runAfter(Signal start, Function<Session, Step> task) {
         Step open = new Step(start, () -> {
             Session current = session;
@@ -72,7 +87,9 @@ final class SessionLoop implements WatchListener.Registration {
         open.run(this::fork, error -> {
             Optional.ofNullable(session).ifPresent(Session::close);
             session = null;
-            if (error instanceof UnavailableException || error instanceof SessionLostException) {
+            if (error instanceof UnavailableException
+                    || error instanceof SessionLostException
+                    || error instanceof LeaseNotFoundException) {
                 LOG.debug("the {} needs a new session", role, error);
             } else if (error != null) {
                 LOG.warn("the {} failed and is retried with a new session", role, error);
@@ -91,7 +108,14 @@ final class SessionLoop implements WatchListener.Registration {
 
     /** Starts a thread that may call {@link #close}. */
     Thread fork(Runnable body) {
-        Thread thread = factory.newThread(() -> {
+        Thread thread = newThread(body);
+        thread.start();
+        return thread;
+    }
+
+    /** Like {@link #fork}, without starting the thread. */
+    Thread newThread(Runnable body) {
+        return factory.newThread(() -> {
             threads.add(Thread.currentThread());
             try {
                 body.run();
@@ -99,8 +123,6 @@ final class SessionLoop implements WatchListener.Registration {
                 threads.remove(Thread.currentThread());
             }
         });
-        thread.start();
-        return thread;
     }
 
     Signal stopSignal() {

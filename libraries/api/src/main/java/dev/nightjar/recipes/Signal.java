@@ -55,6 +55,10 @@ final class Signal {
         return scheduler.await(fired, timeoutNanos);
     }
 
+    void await() throws InterruptedException {
+        fired.await();
+    }
+
     /** Waits for the signal or the timeout, and preserves the thread's interrupt status. */
     void awaitUninterruptibly(Scheduler scheduler, long timeoutNanos) {
         long start = scheduler.nanoTime();

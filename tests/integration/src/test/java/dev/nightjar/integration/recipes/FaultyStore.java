@@ -10,19 +10,16 @@ import dev.nightjar.Result;
 import dev.nightjar.Store;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
-import java.util.Collections;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
 
 /** A view of a real store that records, delays or drops calls, also those of its derived views. Thread-safe. */
 final class FaultyStore {
     private final Map<String, Fault> once = new ConcurrentHashMap<>();
-    private final List<String> completed = new CopyOnWriteArrayList<>();
+    private final Map<String, Integer> completed = new ConcurrentHashMap<>();
     private final Store view;
 
     /** Runs in place of a call, which it can make now, later or never. */
@@ -43,7 +40,7 @@ final class FaultyStore {
     }
 
     int completed(String method) {
-        return Collections.frequency(completed, method);
+        return completed.getOrDefault(method, 0);
     }
 
     /** Applies the next call, runs an action, and reports an unknown outcome. */
@@ -72,7 +69,7 @@ final class FaultyStore {
                     String name = method.getName();
                     Fault fault = Objects.requireNonNullElse(once.remove(name), Supplier::get);
                     Object result = fault.apply(() -> invoke(method, target, arguments));
-                    completed.add(name);
+                    completed.merge(name, 1, Integer::sum);
                     if (result instanceof Store derived) {
                         return wrap(Store.class, derived);
                     }

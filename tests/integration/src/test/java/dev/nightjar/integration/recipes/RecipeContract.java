@@ -7,6 +7,7 @@ package dev.nightjar.integration.recipes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.Bytes;
 import dev.nightjar.KeyRange;
 import dev.nightjar.KeyValue;
 import dev.nightjar.Op;
@@ -18,6 +19,8 @@ import dev.nightjar.recipes.LeaderElection;
 import dev.nightjar.recipes.Leadership;
 import dev.nightjar.recipes.Lock;
 import dev.nightjar.recipes.Ownership;
+import dev.nightjar.recipes.ReadWriteLock;
+import dev.nightjar.recipes.Semaphore;
 import dev.nightjar.recipes.ServiceInstance;
 import dev.nightjar.recipes.ServiceRegistry;
 import dev.nightjar.recipes.Session;
@@ -30,16 +33,20 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What the recipes do on every kind of store. */
-abstract class RecipeContract extends RecipeFixture {
+abstract class RecipeContract extends WorkRecipeContract {
     private static final ServiceInstance INSTANCE =
             new ServiceInstance("web", "eu/1", URI.create("https://[::1]:8443"), Map.of("a=b\n", "ü +%\n", "", ""));
 
@@ -83,32 +90,100 @@ abstract class RecipeContract extends RecipeFixture {
     }
 
     @Test
-    void release_wakes_only_the_next_waiter() throws Exception {
-        Ownership first = lock(store).lock();
-        Future<Ownership> second = threads.submit(lock(store)::lock);
-        awaitContenders(2);
-        Future<Ownership> third = threads.submit(lock(faulty.store())::lock);
-        await("watches", () -> faulty.completed("watch") == 2);
-        first.close();
-        assertThat(passes(get(second))).isTrue();
-        assertThat(third).isNotDone();
-        get(second).close();
-        assertThat(get(third).isHeld()).isTrue();
+    void lock_passes_on_without_a_read_and_a_release_wakes_no_distant_waiter() throws Exception {
+        Ownership held = lock(store).lock();
+        List<Future<Ownership>> waiters = new ArrayList<>();
+        for (int i = 1; i <= 12; i++) {
+            waiters.add(threads.submit(lock(i == 12 ? faulty.store() : store)::lock));
+            awaitContenders(i + 1);
+        }
+        await("the watches of one key ahead and of its own", () -> faulty.completed("watch") == 2);
+
+        for (int i = 0; i < waiters.size(); i++) {
+            assertThat(waiters.subList(i, waiters.size())).noneMatch(Future::isDone);
+            held.close();
+            held = get(waiters.get(i));
+            int watches = i < 3 ? 2 : 3; // the third follows the front of the queue
+            await("the last waiter", () -> faulty.completed("watch") >= watches);
+        }
+
+        assertThat(passes(held)).isTrue();
         assertThat(faulty.completed("range")).isOne();
     }
 
     @Test
+    void free_lock_takes_one_request_to_acquire_and_one_to_release() throws Exception {
+        Lock lock = lock(faulty.store());
+
+        lock.lock().close();
+        lock.tryLock().orElseThrow().close();
+
+        assertThat(faulty.completed("txn")).isEqualTo(4);
+        assertThat(faulty.completed("range") + faulty.completed("scan")).isZero();
+    }
+
+    @Test
     void interrupted_waiter_leaves_without_passing_on_the_lock() throws Exception {
-        lock(store).lock();
+        Ownership first = lock(store).lock();
         Future<Ownership> second = threads.submit(lock(store)::lock);
         awaitContenders(2);
         Future<Ownership> third = threads.submit(lock(faulty.store())::lock);
-        awaitContenders(3);
-        await("watches", () -> faulty.completed("watch") == 2);
+        await("its watch", () -> faulty.completed("watch") == 1);
+
         second.cancel(true);
+
         awaitContenders(2);
-        await("new watches", () -> faulty.completed("watch") == 4);
+        assertThat(lock(store).tryLock(Duration.ofMillis(100))).isEmpty();
         assertThat(third).isNotDone();
+        first.close();
+        assertThat(passes(get(third))).isTrue();
+    }
+
+    @Test
+    void semaphore_admits_its_permits_in_order_even_within_a_session() throws Exception {
+        Session session = session(store);
+        Semaphore semaphore = new Semaphore(session, "a", 2);
+        Ownership first = semaphore.acquire();
+        Ownership second = semaphore.tryAcquire().orElseThrow();
+        assertThat(new Semaphore(session(store), "a", 5).tryAcquire()).isEmpty();
+        Future<Ownership> third = threads.submit(semaphore::acquire);
+        awaitContenders(3);
+        Future<Ownership> fourth = threads.submit(new Semaphore(session(store), "a", 2)::acquire);
+        awaitContenders(4);
+
+        second.close();
+
+        assertThat(passes(get(third))).isTrue();
+        assertThat(passes(second)).isFalse();
+        assertThat(fourth).isNotDone();
+        store.revokeLease(session.leaseId());
+        get(called(first::onLost));
+        assertThat(passes(get(fourth))).isTrue();
+    }
+
+    @Test
+    void readers_share_the_lock_and_do_not_overtake_a_writer() throws Exception {
+        ReadWriteLock lock = new ReadWriteLock(session(store), "a");
+        List<Ownership> readers =
+                List.of(lock.readLock().lock(), lock.readLock().tryLock().orElseThrow());
+        assertThat(lock(store).tryLock()).isEmpty();
+        Future<Ownership> writer = threads.submit(lock.writeLock()::lock);
+        awaitContenders(3);
+        assertThat(lock.readLock().tryLock()).isEmpty();
+        List<Future<Ownership>> later =
+                List.of(threads.submit(lock.readLock()::lock), threads.submit(lock.readLock()::lock));
+        awaitContenders(5);
+
+        readers.get(1).close();
+        assertThat(writer).isNotDone();
+        readers.get(0).close();
+        Ownership written = get(writer);
+        assertThat(later).noneMatch(Future::isDone);
+        written.close();
+
+        for (Future<Ownership> reader : later) {
+            assertThat(passes(get(reader))).isTrue();
+        }
     }
 
     @Test
@@ -116,6 +191,83 @@ abstract class RecipeContract extends RecipeFixture {
         new Lock(session(store), "a/b").lock();
         assertThat(new LeaderElection(store, "a").leader()).isEmpty();
         assertThat(lock(store).tryLock(TIMEOUT)).isPresent();
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 1200})
+    void data_below_the_name_is_no_contender(int keys) throws Exception {
+        store.delete(KeyRange.prefix("a/"));
+        IntStream.rangeClosed(1, keys)
+                .mapToObj(i -> store.async().put("a/" + i, "invoice"))
+                .toList()
+                .forEach(CompletableFuture::join);
+        store.put("a/state", "paid");
+        store.put(Op.put("a/cafe", "").withLease(session(store).leaseId()));
+        LeaderElection election = new LeaderElection(store, "a", LONG_TTL);
+        assertThat(election.leader()).isEmpty();
+
+        Ownership held = lock(store).tryLock().orElseThrow();
+        assertThat(lock(store).tryLock()).isEmpty();
+        assertThat(lock(store).tryLock(Duration.ofMillis(50))).isEmpty();
+        Future<Leadership> next = threads.submit(() -> election.campaign("next"));
+        held.close();
+
+        closeLater(get(next));
+        assertThat(election.leader().orElseThrow().value()).isEqualTo("next");
+    }
+
+    @Test
+    void leader_that_has_moved_its_key_to_another_lease_still_leads() throws Exception {
+        Ownership held = lock(store).lock();
+        store.put(
+                Op.put(held.key(), Bytes.of("resumed")).withLease(session(store).leaseId()));
+
+        assertThat(lock(store).tryLock()).isEmpty();
+    }
+
+    @Test
+    void attempts_that_give_up_behind_one_holder_write_nothing() throws Exception {
+        Ownership held = lock(store).lock();
+        List<Lock> others = List.of(lock(store), lock(faulty.store()));
+        assertThat(others.get(0).tryLock()).isEmpty();
+        assertThat(store.range(KeyRange.all()).revision()).isEqualTo(held.token());
+        assertThat(others.get(1).tryLock(Duration.ofMillis(20))).isEmpty();
+        awaitContenders(1);
+        long revision = store.range(KeyRange.all()).revision();
+
+        for (Lock other : others) {
+            assertThat(other.tryLock(Duration.ofMillis(20))).isEmpty();
+            assertThat(other.tryLock()).isEmpty();
+        }
+        assertThat(store.range(KeyRange.all()).revision()).isEqualTo(revision);
+
+        faulty.once("watch", call -> {
+            held.close();
+            return call.get();
+        });
+        assertThat(others.get(1).tryLock(TIMEOUT)).isPresent();
+    }
+
+    @Test
+    void supplied_session_that_was_revoked_unnoticed_is_replaced() throws Exception {
+        SessionSupplier sessions = closeLater(new SessionSupplier(store, LONG_TTL));
+        for (int i = 0; i < 3; i++) {
+            try (Ownership held = new Lock(sessions.get(), "a").lock()) {
+                assertThat(passes(held)).isTrue();
+            }
+            store.revokeLease(sessions.get().leaseId());
+        }
+    }
+
+    @Test
+    void interrupted_thread_makes_no_attempt() throws Exception {
+        Lock lock = lock(faulty.store());
+        long revision = store.range(KeyRange.all()).revision();
+        Thread.currentThread().interrupt();
+
+        assertThatThrownBy(lock::lock).isInstanceOf(InterruptedException.class);
+        assertThat(Thread.interrupted()).isFalse();
+        assertThat(lock(store).lock().token()).isEqualTo(revision + 1);
     }
 
     @Test
@@ -253,16 +405,18 @@ abstract class RecipeContract extends RecipeFixture {
     }
 
     @Test
-    void concurrent_updates_are_each_applied_once() throws Exception {
+    void concurrent_updates_are_each_applied_once_and_with_one_transaction() throws Exception {
         List<Future<KeyValue>> updates = new ArrayList<>();
-        for (int i = 0; i < 10; i++) {
-            updates.add(threads.submit(() -> increment(store)));
+        for (int i = 0; i < 50; i++) {
+            updates.add(threads.submit(() -> increment(faulty.store())));
         }
+
         for (Future<KeyValue> update : updates) {
             assertThat(get(update).value())
                     .hasToString(Long.toString(get(update).version()));
         }
-        assertThat(store.get("n").orElseThrow().value()).hasToString("10");
+        assertThat(store.get("n").orElseThrow().value()).hasToString("50");
+        assertThat(faulty.completed("txn")).isEqualTo(50);
     }
 
     @Test
