@@ -21,6 +21,16 @@ import org.springframework.integration.support.locks.LockRegistry;
 @Configuration(proxyBeanMethods = false)
 final class LocksConfiguration {
     @Bean
+    static DestructionOrder nightjarDestructionOrder() {
+        return new DestructionOrder();
+    }
+
+    @Bean
+    LeaderJobs nightjarLeaderJobs(ConfigurableApplicationContext context) {
+        return new LeaderJobs(context);
+    }
+
+    @Bean
     @ConditionalOnProperty("nightjar.election.name")
     ElectionCandidate nightjarElectionCandidate(
             Store store, NightjarProperties properties, ConfigurableApplicationContext context) {

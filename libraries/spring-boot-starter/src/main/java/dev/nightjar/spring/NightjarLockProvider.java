@@ -6,12 +6,14 @@ package dev.nightjar.spring;
 
 import dev.nightjar.Compare;
 import dev.nightjar.KeyRange;
+import dev.nightjar.KeyValue;
 import dev.nightjar.Op;
 import dev.nightjar.OutcomeUnknownException;
 import dev.nightjar.Store;
 import dev.nightjar.UnavailableException;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.format.DateTimeParseException;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -27,9 +29,10 @@ import org.slf4j.LoggerFactory;
 /**
  * A ShedLock provider, for version 6 or 7. Thread-safe.
  *
- * <p>ShedLock's locks last for a given time, even if their process ends. So each lock has a lease of that duration
- * instead of a session, and is not lost during an outage. A lock is the key {@code prefix + name}; its value names the
- * process.
+ * <p>ShedLock's locks last for a given time, even if their process ends, so they have no session and are not lost during
+ * an outage. A lock is the key {@code prefix + name}, with the value {@code HOST until TIME}. It is free after that time, so
+ * the clocks of the instances have to agree, as for ShedLock's other providers. A lease removes the key, but does not define
+ * the end of the lock, because a restart of the store extends leases.
  */
 public final class NightjarLockProvider implements ExtensibleLockProvider {
     private static final Logger LOG = LoggerFactory.getLogger(NightjarLockProvider.class);
@@ -47,16 +50,32 @@ public final class NightjarLockProvider implements ExtensibleLockProvider {
     /** Throws {@link UnavailableException} if the store cannot be reached, in which case the task does not run. */
     @Override
     public Optional<SimpleLock> lock(LockConfiguration configuration) {
-        if (store.get(configuration.getName()).isPresent()) {
+        Optional<KeyValue> existing = store.get(configuration.getName());
+        if (existing.isPresent() && !hasExpired(existing.get())) {
             return Optional.empty();
         }
+        // Also holds if the expired key is deleted in the meantime.
+        Compare noNewOwner = Compare.number(
+                KeyRange.of(configuration.getName()),
+                Compare.Field.MOD_REVISION,
+                Compare.Relation.LESS,
+                existing.map(KeyValue::modRevision).orElse(0L) + 1);
         long lease = grant(configuration.getLockAtMostUntil());
         try {
-            return tryWrite(
-                    configuration, configuration.getLockAtMostUntil(), lease, Compare.absent(configuration.getName()));
+            return tryWrite(configuration, configuration.getLockAtMostUntil(), lease, noNewOwner);
         } catch (RuntimeException e) {
             revoke(lease); // the key may have been written
             throw e;
+        }
+    }
+
+    /** A value without a time lasts as long as its key. */
+    private static boolean hasExpired(KeyValue lock) {
+        String value = lock.value().toString();
+        try {
+            return !Instant.parse(value.substring(value.lastIndexOf(' ') + 1)).isAfter(ClockProvider.now());
+        } catch (DateTimeParseException e) {
+            return false;
         }
     }
 
@@ -73,7 +92,8 @@ public final class NightjarLockProvider implements ExtensibleLockProvider {
     private Optional<SimpleLock> tryWrite(
             LockConfiguration configuration, Instant until, long lease, Compare condition) {
         Op.Txn write = Op.when(condition)
-                .then(Op.put(configuration.getName(), Utils.getHostname()).withLease(lease));
+                .then(Op.put(configuration.getName(), Utils.getHostname() + " until " + until)
+                        .withLease(lease));
         boolean written;
         try {
             written = store.txn(write).succeeded();

@@ -64,12 +64,16 @@ public final class NightjarLockRegistry implements LockRegistry {
 
         @Override
         public void lock() {
+            boolean unused = tryLockUninterruptibly(Long.MAX_VALUE);
+        }
+
+        /** Repeats an attempt that was interrupted, and restores the interrupt status afterwards. */
+        private boolean tryLockUninterruptibly(long timeoutNanos) {
             boolean interrupted = false;
             try {
                 while (true) {
                     try {
-                        lockInterruptibly();
-                        return;
+                        return tryLock(timeoutNanos, TimeUnit.NANOSECONDS);
                     } catch (InterruptedException e) {
                         interrupted = true;
                     }
@@ -88,23 +92,21 @@ public final class NightjarLockRegistry implements LockRegistry {
 
         @Override
         public boolean tryLock() {
-            try {
-                return tryLock(0, TimeUnit.NANOSECONDS);
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                return false;
-            }
+            return tryLockUninterruptibly(0);
         }
 
         @Override
         public boolean tryLock(long time, TimeUnit unit) throws InterruptedException {
+            if (Thread.interrupted()) {
+                throw new InterruptedException();
+            }
             var holder = new Holder(name, Thread.currentThread());
             Deque<Ownership> held = holds.get(holder);
             if (held != null) {
                 checkHeld(held.element().isHeld());
                 return held.add(held.element());
             }
-            Optional<Ownership> acquired = acquire(unit.toNanos(time));
+            Optional<Ownership> acquired = acquire(Math.max(0, unit.toNanos(time)));
             acquired.ifPresent(ownership -> holds.put(holder, new ArrayDeque<>(List.of(ownership))));
             return acquired.isPresent();
         }
@@ -115,8 +117,10 @@ public final class NightjarLockRegistry implements LockRegistry {
             while (true) {
                 try {
                     Session session = sessions.get(timeout.minusNanos(System.nanoTime() - start));
-                    return new dev.nightjar.recipes.Lock(session, name)
-                            .tryLock(timeout.minusNanos(System.nanoTime() - start));
+                    var lock = new dev.nightjar.recipes.Lock(session, name);
+                    return timeoutNanos == Long.MAX_VALUE
+                            ? Optional.of(lock.lock())
+                            : lock.tryLock(timeout.minusNanos(System.nanoTime() - start));
                 } catch (SessionLostException e) {
                     // The next attempt opens a session, or finds the store unavailable.
                 } catch (UnavailableException e) {

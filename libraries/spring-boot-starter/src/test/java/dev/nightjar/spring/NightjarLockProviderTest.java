@@ -89,4 +89,24 @@ class NightjarLockProviderTest extends AbstractExtensibleLockProviderIntegration
         second.unlock();
         assertLocked(LOCK_NAME1);
     }
+
+    @Test
+    void lock_ends_on_time_although_its_lease_was_extended() {
+        Duration time = Duration.ofSeconds(3);
+        Instant start = Instant.now();
+        try (var crashed = NightjarClient.connect(cluster.connectString())) {
+            assertThat(new NightjarLockProvider(crashed.store(), "locks/")
+                            .lock(new LockConfiguration(start, "late", time, Duration.ZERO)))
+                    .isPresent();
+        }
+        long lease = client.store().get("locks/late").orElseThrow().leaseId();
+
+        Application.eventually().atMost(Duration.ofSeconds(15)).until(() -> {
+            var _ = client.store().renewLease(lease); // as a restart of the store does
+            return getLockProvider().lock(lockConfig("late")).isPresent();
+        });
+
+        assertThat(Instant.now()).isAfterOrEqualTo(start.plus(time).minusMillis(1));
+        assertThat(getLockProvider().lock(lockConfig("late"))).isEmpty();
+    }
 }

@@ -6,6 +6,7 @@ package dev.nightjar.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.nightjar.UnavailableException;
 import dev.nightjar.junit.NightjarCluster;
@@ -17,8 +18,10 @@ import java.util.ConcurrentModificationException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
 import net.javacrumbs.shedlock.core.LockProvider;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.springframework.integration.leader.event.OnGrantedEvent;
@@ -48,6 +51,31 @@ class NightjarLockRegistryTest {
             registry.obtain("a").unlock();
             assertThat(cluster.getPrefix("/locks/")).isEmpty();
             assertThat(context.getBean(LockProvider.class)).isInstanceOf(NightjarLockProvider.class);
+        }
+    }
+
+    @Test
+    void interrupts_have_the_effects_that_the_lock_interface_specifies(NightjarCluster cluster) {
+        try (var context = Application.run(cluster)) {
+            Lock lock = context.getBean(LockRegistry.class).obtain("a");
+
+            Thread.currentThread().interrupt();
+            boolean acquired = lock.tryLock();
+            assertThat(Thread.interrupted()).isTrue();
+            assertThat(acquired).isTrue();
+            for (ThrowingCallable reentry :
+                    List.<ThrowingCallable>of(lock::lockInterruptibly, () -> lock.tryLock(0, TimeUnit.SECONDS))) {
+                Thread.currentThread().interrupt();
+                Throwable thrown = catchThrowable(reentry);
+                assertThat(Thread.interrupted()).isFalse();
+                assertThat(thrown).isInstanceOf(InterruptedException.class);
+            }
+            Thread.currentThread().interrupt();
+            lock.unlock();
+            lock.lock();
+            lock.unlock();
+            assertThat(Thread.interrupted()).isTrue();
+            assertThat(cluster.getPrefix("/locks/")).isEmpty();
         }
     }
 
