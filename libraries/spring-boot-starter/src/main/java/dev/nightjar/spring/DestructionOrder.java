@@ -3,6 +3,7 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 package dev.nightjar.spring;
+import dev.nightjar.Store;
 
 import dev.nightjar.Nightjar;
 import dev.nightjar.client.NightjarClient;
@@ -20,8 +21,9 @@ import org.springframework.beans.factory.support.DefaultSingletonBeanRegistry;
  * registered before any bean is created, and Spring later replaces the placeholders with the real callbacks.
  */
 final class DestructionOrder implements BeanFactoryPostProcessor {
+    /** Includes the beans in between, because destroying a bean first destroys those that depend on it. */
     private static final List<Class<?>> LAST_FIRST =
-            List.of(Nightjar.class, NightjarClient.class, SessionSupplier.class, ElectionCandidate.class);
+            List.of(Nightjar.class, NightjarClient.class, Connection.class, Store.class, SessionSupplier.class, ElectionCandidate.class);
 
     @Override
     public void postProcessBeanFactory(ConfigurableListableBeanFactory beans) {

@@ -3,6 +3,11 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 package dev.nightjar.spring;
+import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.api.io.TempDir;
+import java.nio.file.Path;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -54,10 +59,14 @@ class ShutdownTest {
         }
     }
 
-    @Test
-    void leader_resigns_after_its_scheduler_has_waited_for_the_job(NightjarCluster cluster) {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void leader_resigns_after_its_scheduler_has_waited_for_the_job(boolean embedded, NightjarCluster cluster, @TempDir Path data) {
         List<Object> revoked = new CopyOnWriteArrayList<>();
-        var context = Application.builder(cluster).sources(Schedulers.class).run("--nightjar.election.name=jobs");
+        var context = (embedded
+                        ? new SpringApplicationBuilder(Application.class).properties("nightjar.embedded.data-directory=" + data)
+                        : Application.builder(cluster))
+                .sources(Schedulers.class).run("--nightjar.election.name=jobs");
         context.addApplicationListener((ApplicationListener<?>) event -> {
             if (event instanceof PayloadApplicationEvent<?> it && it.getPayload() instanceof LeaderRevokedEvent) {
                 revoked.add(it.getPayload());
