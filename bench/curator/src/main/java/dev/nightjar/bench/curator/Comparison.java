@@ -5,93 +5,60 @@
 package dev.nightjar.bench.curator;
 
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.Comparator;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
-import java.util.Map;
-import java.util.concurrent.ThreadLocalRandom;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
-import org.apache.zookeeper.client.FourLetterWordMain;
-import org.apache.zookeeper.server.quorum.QuorumPeerMain;
+import static dev.nightjar.bench.curator.Deployment.SIZE;
+import static dev.nightjar.bench.curator.Deployment.ask;
+import static dev.nightjar.bench.curator.Deployment.read;
+import static dev.nightjar.bench.curator.Deployment.send;
 
 /**
  * Alternates between two setups: three service instances with embedded members, and three instances that use Curator
  * with three ZooKeeper servers.
  */
 public final class Comparison {
-    private static final int SIZE = 3;
+    private static final Results RESULTS = new Results();
 
-    /** The results of all rounds, by row and system. */
-    private static final Map<String, Map<String, List<Double>>> RESULTS = new LinkedHashMap<>();
+    private final Deployment deployment;
+    private final Process[] instances;
+    private final List<Process> servers;
 
-    private final String system;
-    private final boolean quick;
-    private final Path directory;
-    private final int firstPort = freePorts(SIZE * 3);
-    private final Process[] instances = new Process[SIZE];
-    private final List<Process> servers = new ArrayList<>();
-
-    private Comparison(String system, boolean quick, Path directory) {
-        this.system = system;
-        this.quick = quick;
-        this.directory = directory;
+    private Comparison(Deployment deployment) {
+        this.deployment = deployment;
+        instances = deployment.instances;
+        servers = deployment.servers;
     }
 
+    /** The arguments are {@code quick} or {@code full}, and {@code failover} or {@code recipes}. */
     public static void main(String[] args) throws Exception {
         boolean quick = args[0].equals("quick");
-        Runtime.getRuntime().addShutdownHook(new Thread(Comparison::killChildren));
+        Runtime.getRuntime().addShutdownHook(new Thread(() -> ProcessHandle.current().children().forEach(ProcessHandle::destroyForcibly)));
+        if (args[1].equals("recipes")) {
+            RecipeComparison.run(quick);
+            return;
+        }
         for (int round = 0; round < (quick ? 1 : 3); round++) {
-            for (String system : List.of("nightjar", "curator")) {
-                Path directory = Files.createTempDirectory(Path.of("target"), system);
-                new Comparison(system, quick, directory).run();
-                killChildren();
-                try (Stream<Path> files = Files.walk(directory)) {
-                    files.sorted(Comparator.reverseOrder()).forEach(file -> file.toFile().delete());
+            for (Deployment.Kind kind : List.of(Deployment.Kind.EMBEDDED, Deployment.Kind.CURATOR)) {
+                long start = System.nanoTime();
+                try (var deployment = new Deployment(kind, quick ? 4 : 10)) {
+                    RESULTS.add("First start, until all three have locked (s)", kind, secondsSince(start));
+                    new Comparison(deployment).run();
                 }
             }
         }
-        System.out.println("| Median of the rounds | Nightjar | Curator and ZooKeeper |\n|---|--:|--:|");
-        RESULTS.forEach((row, systems) -> System.out.printf(
-                Locale.ROOT, "| %s | %.2f | %.2f |%n", row, median(systems.get("nightjar")), median(systems.get("curator"))));
+        RESULTS.print("Nightjar", "Curator and ZooKeeper");
     }
 
     private void run() throws Exception {
-        Process bare = java(Instance.class, "none");
+        Process bare = Deployment.java(Instance.class, "none");
         read(bare);
         double bareMebibytes = mebibytes(bare);
         bare.destroyForcibly().waitFor();
 
-        long start = System.nanoTime();
-        for (int i = 0; i < SIZE; i++) {
-            if (system.equals("curator")) {
-                startZooKeeper(i);
-            }
-            startInstance(i);
-        }
         for (Process instance : instances) {
-            read(instance);
+            ask(instance, "run LOCK memory 1 1000");
         }
-        record("First start, until all three have locked (s)", secondsSince(start));
-
-        String measure = "measure " + (quick ? 100 : 3000);
-        double[] latency = new double[2];
-        for (Process instance : instances) {
-            ask(instance, measure); // warms up the instance and the servers
-        }
-        for (Process instance : instances) {
-            String[] percentiles = ask(instance, measure).split(" ");
-            latency[0] += Double.parseDouble(percentiles[0]) / SIZE;
-            latency[1] += Double.parseDouble(percentiles[1]) / SIZE;
-        }
-        record("Lock and unlock, median (ms)", latency[0]);
-        record("Lock and unlock, p99 (ms)", latency[1]);
         record("Memory added to an instance (MiB)", mebibytes(instances[0]) - bareMebibytes);
         record("Memory of a separate server (MiB)", servers.isEmpty() ? 0 : mebibytes(servers.getFirst()));
 
@@ -101,10 +68,10 @@ public final class Comparison {
         record("Handover after SIGKILL (s)", handOver(1, 2, true));
         restart(1);
 
-        int leader = replicationLeader();
-        start = System.nanoTime();
+        int leader = deployment.replicationLeader();
+        long start = System.nanoTime();
         (servers.isEmpty() ? instances[leader] : servers.get(leader)).destroyForcibly().waitFor();
-        ask(instances[(leader + 1) % SIZE], "measure 1");
+        ask(instances[(leader + 1) % SIZE], "run LOCK next 1 0");
         record("Next lock after the leading server is killed (s)", secondsSince(start));
     }
 
@@ -126,68 +93,9 @@ public final class Comparison {
 
     private double restart(int index) throws IOException {
         long start = System.nanoTime();
-        startInstance(index);
+        deployment.startInstance(index);
         read(instances[index]);
         return secondsSince(start);
-    }
-
-    private int replicationLeader() throws Exception {
-        for (int i = 0; i < SIZE; i++) {
-            if (servers.isEmpty()
-                    ? ask(instances[i], "leader").equals("true")
-                    : FourLetterWordMain.send4LetterWord("127.0.0.1", port(i), "srvr").contains("Mode: leader")) {
-                return i;
-            }
-        }
-        throw new IllegalStateException(system + " has no leader");
-    }
-
-    /** Returns the middle one of the three ports of a server. */
-    private int port(int index) {
-        return firstPort + 3 * index + 1;
-    }
-
-    private void startInstance(int index) throws IOException {
-        String all = Stream.of(0, 1, 2).map(i -> "127.0.0.1:" + port(i)).collect(Collectors.joining(","));
-        String data = directory.resolve("member-" + index).toString();
-        instances[index] = java(Instance.class, system, quick ? "4" : "10", all, "127.0.0.1:" + port(index), data);
-    }
-
-    /** Uses the settings of ZooKeeper's sample configuration. */
-    private void startZooKeeper(int index) throws IOException {
-        Path data = Files.createDirectory(directory.resolve("zookeeper-" + index));
-        Files.writeString(data.resolve("myid"), Integer.toString(index + 1));
-        List<String> config = new ArrayList<>(List.of("tickTime=2000", "initLimit=10", "syncLimit=5", "dataDir=" + data));
-        config.addAll(List.of("clientPortAddress=127.0.0.1", "clientPort=" + port(index), "admin.enableServer=false"));
-        for (int i = 0; i < SIZE; i++) {
-            config.add("server." + (i + 1) + "=127.0.0.1:" + (port(i) - 1) + ":" + (port(i) + 1));
-        }
-        servers.add(java(QuorumPeerMain.class, Files.write(data.resolve("zoo.cfg"), config).toString()));
-    }
-
-    private static Process java(Class<?> main, String... arguments) throws IOException {
-        String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
-        List<String> command =
-                new ArrayList<>(List.of(java, "-Xmx256m", "-cp", System.getProperty("java.class.path"), main.getName()));
-        command.addAll(List.of(arguments));
-        return new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
-    }
-
-    private static String ask(Process instance, String command) throws IOException {
-        send(instance, command);
-        return read(instance);
-    }
-
-    private static void send(Process instance, String command) throws IOException {
-        instance.outputWriter().append(command).append('\n').flush();
-    }
-
-    private static String read(Process instance) throws IOException {
-        String line = instance.inputReader().readLine();
-        if (line == null) {
-            throw new IllegalStateException("an instance has exited");
-        }
-        return line;
     }
 
     /** Returns the resident memory. */
@@ -201,33 +109,6 @@ public final class Comparison {
     }
 
     private void record(String row, double value) {
-        System.out.printf(Locale.ROOT, "%s: %s: %.2f%n", system, row, value);
-        RESULTS.computeIfAbsent(row, _ -> new LinkedHashMap<>())
-                .computeIfAbsent(system, _ -> new ArrayList<>())
-                .add(value);
-    }
-
-    private static double median(List<Double> values) {
-        return values.stream().sorted().toList().get(values.size() / 2);
-    }
-
-    private static void killChildren() {
-        for (ProcessHandle child : ProcessHandle.current().children().toList()) {
-            child.destroyForcibly();
-            child.onExit().join();
-        }
-    }
-
-    /** Returns the first of some consecutive free ports. */
-    private static int freePorts(int count) {
-        int first = ThreadLocalRandom.current().nextInt(3000, 6000);
-        for (int port = first; port < first + count; port++) {
-            try {
-                new ServerSocket(port, 1, InetAddress.getLoopbackAddress()).close();
-            } catch (IOException inUse) {
-                first = port + 1;
-            }
-        }
-        return first;
+        RESULTS.add(row, deployment.kind, value);
     }
 }

@@ -5,33 +5,36 @@
 package dev.nightjar.bench.curator;
 
 import dev.nightjar.Nightjar;
-import dev.nightjar.UnavailableException;
-import dev.nightjar.recipes.Lock;
-import dev.nightjar.recipes.SessionSupplier;
+import dev.nightjar.client.NightjarClient;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Arrays;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Scanner;
-import org.apache.curator.framework.CuratorFramework;
-import org.apache.curator.framework.CuratorFrameworkFactory;
-import org.apache.curator.framework.recipes.locks.InterProcessMutex;
-import org.apache.curator.retry.RetryForever;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
 
 /**
  * One instance of a service. Prints a line for each command in its input, and stops gracefully at the end of the input.
  */
 public final class Instance {
-    private interface Locks extends AutoCloseable {
-        AutoCloseable lock(String name) throws Exception;
+    private static final int FILL_THREADS = 20;
 
-        boolean isReplicationLeader();
+    private final Recipes recipes;
+
+    private Instance(Recipes recipes) {
+        this.recipes = recipes;
     }
 
-    private Instance() {}
-
     /**
-     * The arguments are the system under test, the TTL in seconds, the addresses of the servers, the address of this
+     * The arguments are the kind of deployment, the TTL in seconds, the addresses of the servers, the address of this
      * instance and a data directory.
      */
     public static void main(String[] args) throws Exception {
@@ -41,93 +44,113 @@ public final class Instance {
             input.hasNext();
             return;
         }
-        Duration ttl = Duration.ofSeconds(Long.parseLong(args[1]));
-        try (Locks locks = args[0].equals("nightjar") ? nightjar(ttl, args[2], args[3], args[4]) : curator(ttl, args[2])) {
-            String own = "own-" + ProcessHandle.current().pid();
-            locks.lock(own).close();
+        try (Recipes recipes = connect(args)) {
+            var instance = new Instance(recipes);
+            recipes.lock("own-" + ProcessHandle.current().pid()).close();
             System.out.println("ready");
             while (input.hasNext()) {
                 System.out.println(
                         switch (input.next()) {
-                            case "hold" -> locks.lock("shared") != null;
-                            case "leader" -> locks.isReplicationLeader();
-                            case "measure" -> measure(locks, own, input.nextInt());
+                            case "hold" -> recipes.lock("shared") != null;
+                            case "leader" -> recipes.isReplicationLeader();
+                            case "run" ->
+                                instance.run(Recipes.Kind.valueOf(input.next()), input.next(), input.nextInt(), input.nextInt());
+                            case "fill" -> instance.fill(input.next(), input.nextInt());
+                            case "drain" -> instance.drain(input.next(), input.nextInt(), input.nextInt());
                             default -> throw new IllegalArgumentException("unknown command");
                         });
             }
         }
     }
 
-    /** Returns the median and the 99th percentile of locking and unlocking, in milliseconds. */
-    private static String measure(Locks locks, String name, int count) throws Exception {
-        double[] millis = new double[count];
-        for (int i = 0; i < count; i++) {
-            long start = System.nanoTime();
-            locks.lock(name).close();
-            millis[i] = (System.nanoTime() - start) / 1e6;
-        }
-        Arrays.sort(millis);
-        return millis[count / 2] + " " + millis[count * 99 / 100];
+    private static Recipes connect(String[] args) {
+        Duration ttl = Duration.ofSeconds(Long.parseLong(args[1]));
+        return switch (Deployment.Kind.valueOf(args[0])) {
+            case CURATOR -> new CuratorRecipes(args[2], ttl);
+            case CLIENT -> {
+                NightjarClient client = NightjarClient.connect(args[2].split(","));
+                yield new NightjarRecipes(client.store(), ttl, client, () -> false);
+            }
+            case EMBEDDED -> {
+                Nightjar member = Nightjar.builder()
+                        .dataDirectory(Path.of(args[4]))
+                        .members(List.of(args[2].split(",")))
+                        .self(args[3])
+                        .allowPlaintext()
+                        .start();
+                yield new NightjarRecipes(member.store(), ttl, member, member::isLeader);
+            }
+        };
     }
 
-    private static Locks nightjar(Duration ttl, String members, String self, String directory) {
-        Nightjar instance = Nightjar.builder()
-                .dataDirectory(Path.of(directory))
-                .members(List.of(members.split(",")))
-                .self(self)
-                .allowPlaintext()
-                .start();
-        SessionSupplier sessions = new SessionSupplier(instance.store(), ttl);
-        return new Locks() {
-            @Override
-            public AutoCloseable lock(String name) throws InterruptedException {
-                while (true) {
-                    try {
-                        return new Lock(sessions.get(), name).lock();
-                    } catch (UnavailableException e) {
-                        System.err.println("retrying, as Curator does: " + e);
-                    }
+    /** Repeats an operation on each thread, and returns the rate per second and the median in milliseconds. */
+    private String run(Recipes.Kind kind, String name, int threads, int millis) throws Exception {
+        List<AutoCloseable> resources = new ArrayList<>();
+        IntFunction<Recipes.Operation> operations =
+                kind == Recipes.Kind.QUEUE ? roundTrip(name, resources) : recipes.open(kind, name, resources);
+        long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(millis);
+        AtomicLong inTime = new AtomicLong();
+        List<Long> nanos = inParallel(threads, thread -> () -> {
+            Recipes.Operation operation = operations.apply(thread);
+            List<Long> times = new ArrayList<>();
+            while (true) {
+                long start = System.nanoTime();
+                operation.run();
+                times.add(System.nanoTime() - start);
+                if (System.nanoTime() - end > 0) {
+                    return times;
                 }
+                inTime.incrementAndGet();
             }
+        }).stream().flatMap(List::stream).sorted().toList();
+        for (AutoCloseable resource : resources) {
+            resource.close();
+        }
+        return inTime.get() * 1000.0 / Math.max(1, millis) + " " + nanos.get(nanos.size() / 2) / 1e6;
+    }
 
-            @Override
-            public boolean isReplicationLeader() {
-                return instance.isLeader();
-            }
-
-            @Override
-            public void close() {
-                sessions.close();
-                instance.close();
-            }
+    private IntFunction<Recipes.Operation> roundTrip(String name, List<AutoCloseable> resources) throws Exception {
+        var handled = new Semaphore(0);
+        Recipes.Queue queue = recipes.queue(name, 1, handled::release);
+        resources.add(queue);
+        return _ -> () -> {
+            queue.add();
+            handled.acquire();
         };
     }
 
-    private static Locks curator(Duration ttl, String servers) {
-        CuratorFramework client = CuratorFrameworkFactory.builder()
-                .connectString(servers)
-                .sessionTimeoutMs((int) ttl.toMillis())
-                .connectionTimeoutMs((int) ttl.toMillis())
-                .retryPolicy(new RetryForever(100))
-                .build();
-        client.start();
-        return new Locks() {
-            @Override
-            public AutoCloseable lock(String name) throws Exception {
-                InterProcessMutex mutex = new InterProcessMutex(client, "/" + name);
-                mutex.acquire();
-                return mutex::release;
-            }
+    private int fill(String name, int items) throws Exception {
+        try (Recipes.Queue queue = recipes.queue(name, 0, () -> {})) {
+            return inParallel(FILL_THREADS, _ -> () -> {
+                for (int i = 0; i < items / FILL_THREADS; i++) {
+                    queue.add();
+                }
+                return true;
+            }).size();
+        }
+    }
 
-            @Override
-            public boolean isReplicationLeader() {
-                return false;
-            }
+    /** Handles items for some time, and returns the rate per second up to the last one. */
+    private double drain(String name, int threads, int millis) throws Exception {
+        long start = System.nanoTime();
+        AtomicLong count = new AtomicLong();
+        AtomicLong last = new AtomicLong(start + 1);
+        try (var _ = recipes.queue(name, threads, () -> {
+            count.incrementAndGet();
+            last.set(System.nanoTime());
+        })) {
+            var _ = new CountDownLatch(1).await(millis, TimeUnit.MILLISECONDS);
+            return count.get() * 1e9 / (last.get() - start);
+        }
+    }
 
-            @Override
-            public void close() {
-                client.close();
+    private static <T> List<T> inParallel(int threads, IntFunction<Callable<T>> task) throws Exception {
+        try (var pool = Executors.newFixedThreadPool(threads)) {
+            List<T> results = new ArrayList<>();
+            for (Future<T> result : pool.invokeAll(IntStream.range(0, threads).mapToObj(task).toList())) {
+                results.add(result.get());
             }
-        };
+            return results;
+        }
     }
 }

@@ -214,7 +214,9 @@ class ExamplesTest {
         String script = ROOT.resolve("bench/curator/run").toString();
 
         assertThat(run(System.getProperty("java.home"), List.of(script, "--no-install", "--quick")))
-                .containsPattern("Lock and unlock, median \\(ms\\) \\| [\\d.]+ \\| [\\d.]+ \\|");
+                .containsPattern("Handover after SIGKILL \\(s\\)( \\| [\\d.]+){2} \\|");
+        assertThat(run(System.getProperty("java.home"), List.of(script, "--no-install", "--quick", "--recipes")))
+                .containsPattern("QUEUE contended \\(per second\\)( \\| [\\d.]+){3} \\|");
     }
 
     @ParameterizedTest
