@@ -215,4 +215,10 @@ public interface Store {
      * Views can be nested. Revisions, compaction and leases remain shared with all other keys.
      */
     Store withNamespace(String prefix);
+
+    /**
+     * Returns a view that reports its requests to an observer, sends the observer's trace context with them, and runs
+     * callbacks in the context that the observer captures. The observers of this store stay, and are called first.
+     */
+    Store withObserver(StoreObserver observer);
 }

@@ -7,6 +7,7 @@ package dev.nightjar.clientcore;
 import com.google.protobuf.MessageLite;
 import io.grpc.MethodDescriptor;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.Map;
 
 /**
@@ -17,6 +18,7 @@ import java.util.Map;
  * @param maxResponseBytes a remote call fails instead of receiving a larger message
  * @param maxSilenceNanos the longest pause between the responses of a healthy stream
  * @param deadlineNanos the time after which both ends abandon a remote call; {@link Long#MAX_VALUE} for none
+ * @param traceContext further headers
  */
 public record Request(
         String method,
@@ -25,7 +27,8 @@ public record Request(
         boolean requireLeader,
         int maxResponseBytes,
         long maxSilenceNanos,
-        long deadlineNanos) {
+        long deadlineNanos,
+        Map<String, String> traceContext) {
     /** Determines which failures are retried. */
     public enum Kind {
         /** One response; repeating the request is harmless. */
@@ -66,23 +69,39 @@ public record Request(
                 requireLeader,
                 Integer.MAX_VALUE,
                 Long.MAX_VALUE,
-                Long.MAX_VALUE);
+                Long.MAX_VALUE,
+                Map.of());
     }
 
     public Request withMaxResponseBytes(int bytes) {
-        return new Request(method, message, kind, requireLeader, bytes, maxSilenceNanos, deadlineNanos);
+        return new Request(method, message, kind, requireLeader, bytes, maxSilenceNanos, deadlineNanos, traceContext);
     }
 
     public Request withMaxSilence(Duration silence) {
-        return new Request(method, message, kind, requireLeader, maxResponseBytes, silence.toNanos(), deadlineNanos);
+        return new Request(method, message, kind, requireLeader, maxResponseBytes, silence.toNanos(), deadlineNanos, traceContext);
     }
 
     public Request withDeadline(Duration timeout) {
-        return new Request(method, message, kind, requireLeader, maxResponseBytes, maxSilenceNanos, timeout.toNanos());
+        return new Request(method, message, kind, requireLeader, maxResponseBytes, maxSilenceNanos, timeout.toNanos(), traceContext);
+    }
+
+    public Request withTraceContext(Map<String, String> headers) {
+        return headers.isEmpty()
+                ? this
+                : new Request(method, message, kind, requireLeader, maxResponseBytes, maxSilenceNanos, deadlineNanos, headers);
     }
 
     /** Returns the headers of a call. The token is empty if there is none. */
     Map<String, String> headers(String token) {
+        if (traceContext.isEmpty()) {
+            return etcdHeaders(token);
+        }
+        Map<String, String> headers = new HashMap<>(traceContext);
+        headers.putAll(etcdHeaders(token));
+        return headers;
+    }
+
+    private Map<String, String> etcdHeaders(String token) {
         if (token.isEmpty()) {
             return requireLeader ? Map.of("hasleader", "true") : Map.of();
         }

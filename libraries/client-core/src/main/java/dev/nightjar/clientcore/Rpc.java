@@ -34,8 +34,9 @@ import org.jspecify.annotations.Nullable;
  * transient error, unless it is a write that may have been applied.
  *
  * @param timeout for each request, including its logins and retries
+ * @param observers for the store to call; this class does not know which operation a request belongs to
  */
-public record Rpc(Router router, CallbackThreads threads, Duration timeout) {
+public record Rpc(Router router, CallbackThreads threads, Duration timeout, Observers observers) {
     /** A token can become stale again between the login and the request, if users or roles change. */
     private static final int MAX_IMMEDIATE_LOGINS = 3;
 
@@ -49,6 +50,10 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout) {
         if (timeout.isNegative() || timeout.isZero()) {
             throw new IllegalArgumentException("the timeout is not positive: " + timeout);
         }
+    }
+
+    public Rpc(Router router, CallbackThreads threads, Duration timeout) {
+        this(router, threads, timeout, Observers.NONE);
     }
 
     public Scheduler scheduler() {

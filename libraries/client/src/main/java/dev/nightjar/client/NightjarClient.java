@@ -6,11 +6,13 @@ package dev.nightjar.client;
 
 import dev.nightjar.Member;
 import dev.nightjar.Store;
+import dev.nightjar.StoreObserver;
 import dev.nightjar.UnavailableException;
 import dev.nightjar.WatchListener;
 import dev.nightjar.clientcore.CallbackThreads;
 import dev.nightjar.clientcore.Credentials;
 import dev.nightjar.clientcore.Errors;
+import dev.nightjar.clientcore.Observers;
 import dev.nightjar.clientcore.Rpc;
 import dev.nightjar.clientcore.RpcException;
 import dev.nightjar.clientcore.remote.Endpoint;
@@ -52,12 +54,12 @@ public final class NightjarClient implements AutoCloseable {
     private final FailoverRouter router;
     private final RpcStore store;
 
-    private NightjarClient(FailoverRouter.Options options, Duration requestTimeout, String namespace) {
+    private NightjarClient(FailoverRouter.Options options, Duration requestTimeout, String namespace, Observers observers) {
         router = new FailoverRouter(
                 options,
                 threads,
                 connected -> states.set(connected ? ConnectionState.CONNECTED : ConnectionState.RECONNECTING));
-        store = new RpcStore(new Rpc(router, threads, requestTimeout)).withNamespace(namespace);
+        store = new RpcStore(new Rpc(router, threads, requestTimeout, observers)).withNamespace(namespace);
     }
 
     /** Creates a client with the default settings; see {@link Builder#endpoints(String...)} and {@link Builder#build}. */
@@ -146,6 +148,7 @@ public final class NightjarClient implements AutoCloseable {
         private @Nullable Supplier<SSLContext> sslContext;
         private String serverName = "";
         private String namespace = "";
+        private Observers observers = Observers.NONE;
         private boolean discovery = true;
         private Duration requestTimeout = Duration.ofSeconds(10);
         private Duration failoverTimeout = Duration.ofSeconds(2);
@@ -237,6 +240,12 @@ public final class NightjarClient implements AutoCloseable {
             return this;
         }
 
+        /** Adds an observer for metrics or tracing; see {@link Store#withObserver}. */
+        public Builder observer(StoreObserver observer) {
+            observers = observers.with(observer);
+            return this;
+        }
+
         /**
          * Sets the deadline of each request, which covers connecting, logging in and retries; the default is 10 seconds.
          *
@@ -308,7 +317,8 @@ public final class NightjarClient implements AutoCloseable {
                             discovery,
                             failoverTimeout),
                     requestTimeout,
-                    namespace);
+                    namespace,
+                    observers);
         }
     }
 }

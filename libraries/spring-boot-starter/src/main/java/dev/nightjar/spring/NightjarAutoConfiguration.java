@@ -6,6 +6,7 @@ package dev.nightjar.spring;
 
 import dev.nightjar.NightjarException;
 import dev.nightjar.Store;
+import dev.nightjar.StoreObserver;
 import dev.nightjar.client.NightjarClient;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.Map;
@@ -64,8 +65,12 @@ public final class NightjarAutoConfiguration {
 
     @Bean
     @ConditionalOnMissingBean
-    Store nightjarStore(Connection connection) {
-        return connection.store();
+    Store nightjarStore(Connection connection, ObjectProvider<StoreObserver> observers) {
+        Store store = connection.store();
+        for (StoreObserver observer : observers.orderedStream().toList()) {
+            store = store.withObserver(observer);
+        }
+        return store;
     }
 
     private static NightjarClient connect(NightjarProperties properties, ObjectProvider<SslBundles> bundles) {
@@ -132,13 +137,6 @@ public final class NightjarAutoConfiguration {
         @Bean
         ClientMetrics nightjarMetrics(Connection connection) {
             return new ClientMetrics(connection);
-        }
-
-        /** Replaces the plain store, because Spring processes nested configurations first. */
-        @Bean
-        @ConditionalOnMissingBean
-        Store nightjarStore(ClientMetrics metrics) {
-            return metrics.timedStore();
         }
     }
 

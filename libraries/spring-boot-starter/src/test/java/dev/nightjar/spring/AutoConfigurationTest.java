@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.nightjar.AuthException;
 import dev.nightjar.LeaseNotFoundException;
 import dev.nightjar.Store;
+import dev.nightjar.StoreObserver;
 import dev.nightjar.UnavailableException;
 import dev.nightjar.client.NightjarClient;
 import dev.nightjar.junit.NightjarCluster;
@@ -64,25 +65,28 @@ class AutoConfigurationTest {
     }
 
     @Test
-    void requests_are_timed_by_operation_and_outcome(NightjarCluster cluster) {
-        try (var context = Application.run(cluster, "--nightjar.namespace=a/", "--nightjar.discovery.enabled=false")) {
+    void requests_are_timed_by_operation_and_outcome_and_reach_observer_beans(NightjarCluster cluster) {
+        List<String> observed = new CopyOnWriteArrayList<>();
+        StoreObserver observer = operation -> _ -> observed.add(operation);
+        try (var context = Application.builder(cluster)
+                .initializers(starting -> starting.getBeanFactory().registerSingleton("observer", observer))
+                .run("--nightjar.namespace=a/", "--nightjar.discovery.enabled=false")) {
             MeterRegistry meters = meters(context);
             Store store = context.getBean(Store.class);
 
             store.put("key", "1");
-            assertThat(store.isClosed()).isFalse();
+            assertThat(store.get("key")).isPresent();
             store.withNamespace("b/").async().put("key", "2").join();
             assertThatThrownBy(() -> store.revokeLease(7)).isInstanceOf(LeaseNotFoundException.class);
             assertThatThrownBy(() -> store.async().revokeLease(7).join())
                     .hasCauseInstanceOf(LeaseNotFoundException.class);
 
             assertThat(cluster.getPrefix("")).containsOnlyKeys("a/key", "a/b/key");
-            Application.eventually()
-                    .untilAsserted(() -> assertThat(
-                                    meters.get("nightjar.client.requests").timers())
-                            .map(timer -> timer.getId().getTag("operation") + " "
-                                    + timer.getId().getTag("outcome") + " " + timer.count())
-                            .containsExactlyInAnyOrder("put success 2", "revokeLease LeaseNotFoundException 2"));
+            assertThat(meters.get("nightjar.client.requests").timers())
+                    .map(timer -> timer.getId().getTag("operation") + " "
+                            + timer.getId().getTag("outcome") + " " + timer.count())
+                    .containsExactlyInAnyOrder("put success 2", "get success 1", "revokeLease LeaseNotFoundException 2");
+            assertThat(observed).containsExactly("put", "get", "put", "revokeLease", "revokeLease");
         }
     }
 

@@ -12,6 +12,7 @@ import dev.nightjar.NightjarException;
 import dev.nightjar.UnavailableException;
 import dev.nightjar.WatchListener;
 import dev.nightjar.clientcore.CallbackThreads;
+import dev.nightjar.clientcore.Observers;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
@@ -144,11 +145,11 @@ final class CacheContents {
         notifyAll();
     }
 
-    synchronized WatchListener.Registration addListener(LocalCache.Listener listener) {
+    synchronized WatchListener.Registration addListener(LocalCache.Listener listener, Observers.Context context) {
         if (state == State.CLOSED) {
             throw new IllegalStateException("the cache is closed");
         }
-        ListenerQueue queue = new ListenerQueue(listener, callbacks);
+        ListenerQueue queue = new ListenerQueue(listener, callbacks, context);
         listeners.add(queue);
         queue.skipTo(snapshot);
         if (state == State.FAILED) {

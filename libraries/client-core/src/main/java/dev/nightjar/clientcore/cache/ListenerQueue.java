@@ -12,6 +12,7 @@ import dev.nightjar.LocalCache.Snapshot;
 import dev.nightjar.NightjarException;
 import dev.nightjar.base.Heap;
 import dev.nightjar.clientcore.CallbackThreads;
+import dev.nightjar.clientcore.Observers;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -56,12 +57,12 @@ final class ListenerQueue {
     /** The snapshot that the listener has, or null before its first call. Accessed only by the drain. */
     private @Nullable Snapshot delivered;
 
-    ListenerQueue(LocalCache.Listener listener, CallbackThreads callbacks) {
+    ListenerQueue(LocalCache.Listener listener, CallbackThreads callbacks, Observers.Context context) {
         this.listener = listener;
-        drain = callbacks.forListener(() -> {
+        drain = callbacks.forListener(context.wrap(() -> {
             drain();
             return true;
-        });
+        }));
     }
 
     /** Queues the events that lead from the previous snapshot to this one. */

@@ -177,7 +177,7 @@ public final class SubscribedCache implements LocalCache {
 
     @Override
     public WatchListener.Registration addListener(Listener listener) {
-        return contents.addListener(Objects.requireNonNull(listener, "listener"));
+        return contents.addListener(Objects.requireNonNull(listener, "listener"), rpc.observers().captureContext());
     }
 
     @Override

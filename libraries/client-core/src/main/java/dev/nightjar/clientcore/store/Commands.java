@@ -62,21 +62,24 @@ record Commands(Messages messages, boolean requireLeader) {
     /**
      * A request, and how to convert its response.
      *
+     * @param operation the name for observers
      * @param unimplemented the error text for a server that lacks the method, or null to use the server's
      */
     record Command<T>(
+            String operation,
             Request request,
             Function<byte[], T> decoder,
             @Nullable String unimplemented) {
         Command<T> ifUnimplemented(String text) {
-            return new Command<>(request, decoder, text);
+            return new Command<>(operation, request, decoder, text);
         }
     }
 
     private <Q extends Message, R extends Message, T> Command<T> command(
-            MethodDescriptor<Q, R> method, Kind kind, Q message, Parser<R> parser, Function<R, T> converter) {
+            String operation, MethodDescriptor<Q, R> method, Kind kind, Q message, Parser<R> parser, Function<R, T> converter) {
         boolean local = message instanceof RangeRequest read && read.getSerializable();
         return new Command<>(
+                operation,
                 Request.of(method, message, kind, requireLeader && !local),
                 response -> converter.apply(Rpc.parse(parser, response)),
                 null);
@@ -84,7 +87,7 @@ record Commands(Messages messages, boolean requireLeader) {
 
     Command<Result.Range> range(Op.Range read) {
         return command(
-                KVGrpc.getRangeMethod(),
+                read.range().end().isEmpty() ? "get" : "range", KVGrpc.getRangeMethod(),
                 Kind.IDEMPOTENT,
                 messages.request(read),
                 RangeResponse.parser(),
@@ -93,7 +96,7 @@ record Commands(Messages messages, boolean requireLeader) {
 
     Command<Result.Put> put(Op.Put write) {
         return command(
-                KVGrpc.getPutMethod(),
+                "put", KVGrpc.getPutMethod(),
                 Kind.WRITE,
                 messages.request(write),
                 PutResponse.parser(),
@@ -102,7 +105,7 @@ record Commands(Messages messages, boolean requireLeader) {
 
     Command<Result.Delete> delete(Op.Delete deletion) {
         return command(
-                KVGrpc.getDeleteRangeMethod(),
+                "delete", KVGrpc.getDeleteRangeMethod(),
                 Kind.WRITE,
                 messages.request(deletion),
                 DeleteRangeResponse.parser(),
@@ -111,7 +114,7 @@ record Commands(Messages messages, boolean requireLeader) {
 
     Command<Result.Txn> txn(Op.Txn transaction) {
         return command(
-                KVGrpc.getTxnMethod(),
+                "txn", KVGrpc.getTxnMethod(),
                 isReadOnly(transaction) ? Kind.IDEMPOTENT : Kind.WRITE,
                 messages.request(transaction),
                 TxnResponse.parser(),
@@ -127,14 +130,14 @@ record Commands(Messages messages, boolean requireLeader) {
     Command<CompactionResponse> compact(long revision) {
         var request = CompactionRequest.newBuilder().setRevision(revision).build();
         return command(
-                KVGrpc.getCompactMethod(), Kind.WRITE, request, CompactionResponse.parser(), Function.identity());
+                "compact", KVGrpc.getCompactMethod(), Kind.WRITE, request, CompactionResponse.parser(), Function.identity());
     }
 
     Command<Long> revisionAt(Instant time) {
         long millis = TimeUnit.MILLISECONDS.convert(Duration.between(Instant.EPOCH, time)); // saturates
         var request = FindRevisionRequest.newBuilder().setTimeMs(millis).build();
         return command(
-                        HistoryGrpc.getFindRevisionMethod(),
+                        "revisionAt", HistoryGrpc.getFindRevisionMethod(),
                         Kind.IDEMPOTENT,
                         request,
                         FindRevisionResponse.parser(),
@@ -165,7 +168,7 @@ record Commands(Messages messages, boolean requireLeader) {
         long seconds = Math.max(ttl.getSeconds(), ttl.getSeconds() + Integer.signum(ttl.getNano())); // may overflow
         var request = LeaseGrantRequest.newBuilder().setTTL(seconds).build();
         return command(
-                LeaseGrpc.getLeaseGrantMethod(),
+                "grantLease", LeaseGrpc.getLeaseGrantMethod(),
                 Kind.WRITE,
                 request,
                 LeaseGrantResponse.parser(),
@@ -175,7 +178,7 @@ record Commands(Messages messages, boolean requireLeader) {
     Command<Lease> renewLease(long id) {
         var request = LeaseKeepAliveRequest.newBuilder().setID(id).build();
         return command(
-                LeaseGrpc.getLeaseKeepAliveMethod(),
+                "renewLease", LeaseGrpc.getLeaseKeepAliveMethod(),
                 Kind.KEEP_ALIVE,
                 request,
                 LeaseKeepAliveResponse.parser(),
@@ -192,7 +195,7 @@ record Commands(Messages messages, boolean requireLeader) {
     Command<LeaseRevokeResponse> revokeLease(long id) {
         var request = LeaseRevokeRequest.newBuilder().setID(id).build();
         return command(
-                LeaseGrpc.getLeaseRevokeMethod(),
+                "revokeLease", LeaseGrpc.getLeaseRevokeMethod(),
                 Kind.WRITE,
                 request,
                 LeaseRevokeResponse.parser(),
@@ -203,7 +206,7 @@ record Commands(Messages messages, boolean requireLeader) {
         var request =
                 LeaseTimeToLiveRequest.newBuilder().setID(id).setKeys(true).build();
         return command(
-                LeaseGrpc.getLeaseTimeToLiveMethod(),
+                "lease", LeaseGrpc.getLeaseTimeToLiveMethod(),
                 Kind.IDEMPOTENT,
                 request,
                 LeaseTimeToLiveResponse.parser(),
@@ -218,7 +221,7 @@ record Commands(Messages messages, boolean requireLeader) {
 
     Command<List<Long>> leaseIds() {
         return command(
-                LeaseGrpc.getLeaseLeasesMethod(),
+                "leaseIds", LeaseGrpc.getLeaseLeasesMethod(),
                 Kind.IDEMPOTENT,
                 LeaseLeasesRequest.getDefaultInstance(),
                 LeaseLeasesResponse.parser(),
@@ -230,7 +233,7 @@ record Commands(Messages messages, boolean requireLeader) {
     Command<List<Member>> members() {
         var request = MemberListRequest.newBuilder().setLinearizable(true).build();
         return command(
-                ClusterGrpc.getMemberListMethod(),
+                "members", ClusterGrpc.getMemberListMethod(),
                 Kind.IDEMPOTENT,
                 request,
                 MemberListResponse.parser(),

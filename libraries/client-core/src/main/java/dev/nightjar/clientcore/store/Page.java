@@ -9,6 +9,7 @@ import dev.nightjar.KeyValue;
 import dev.nightjar.Op;
 import dev.nightjar.Result;
 import dev.nightjar.Scan;
+import dev.nightjar.StoreObserver.Observation;
 import dev.nightjar.clientcore.Errors;
 import dev.nightjar.clientcore.PageRange;
 import dev.nightjar.clientcore.Request;
@@ -18,6 +19,7 @@ import dev.nightjar.proto.etcdserverpb.KVGrpc;
 import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.NoSuchElementException;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -71,8 +73,20 @@ final class Page implements Scan {
     }
 
     private static Page fetch(Rpc rpc, Messages messages, Op.Range read, PageRange keys) {
+        Observation observation = rpc.observers().start("scan");
+        try {
+            Page page = request(rpc, messages, read, keys, observation.traceContext());
+            observation.end(null);
+            return page;
+        } catch (RuntimeException | Error e) {
+            observation.end(e);
+            throw e;
+        }
+    }
+
+    private static Page request(Rpc rpc, Messages messages, Op.Range read, PageRange keys, Map<String, String> traceContext) {
         boolean requireLeader = rpc.router().failsOver() && !read.serializable();
-        Request request = Request.of(KVGrpc.getRangeMethod(), messages.request(read), Request.Kind.PAGE, requireLeader);
+        Request request = Request.of(KVGrpc.getRangeMethod(), messages.request(read), Request.Kind.PAGE, requireLeader).withTraceContext(traceContext);
         try {
             return new Page(
                     rpc,
@@ -84,17 +98,17 @@ final class Page implements Scan {
         } catch (RpcException e) {
             if (read.serializable() && Errors.FUTURE_REVISION.equals(e.getMessage())) {
                 // The client may have failed over to a member that lags.
-                return fetch(
+                return request(
                         rpc,
                         messages,
                         new Op.Range(
                                 read.range(), read.revision(), read.limit(), read.sort(), false, read.content(), false),
-                        keys);
+                        keys, traceContext);
             }
             if (read.limit() == 1 || !Errors.isResponseTooLarge(e.status())) {
                 throw rpc.convert(e);
             }
-            return fetch(rpc, messages, read.withLimit(Math.max(1, read.limit() / LIMIT_FACTOR)), keys);
+            return request(rpc, messages, read.withLimit(Math.max(1, read.limit() / LIMIT_FACTOR)), keys, traceContext);
         }
     }
 

@@ -16,12 +16,15 @@ import dev.nightjar.Op;
 import dev.nightjar.Result;
 import dev.nightjar.Scan;
 import dev.nightjar.Store;
+import dev.nightjar.StoreObserver;
+import dev.nightjar.StoreObserver.Observation;
 import dev.nightjar.Subscription;
 import dev.nightjar.SubscriptionMessage;
 import dev.nightjar.UnavailableException;
 import dev.nightjar.Watch;
 import dev.nightjar.WatchBatch;
 import dev.nightjar.WatchListener;
+import dev.nightjar.clientcore.Observers;
 import dev.nightjar.clientcore.Rpc;
 import dev.nightjar.clientcore.RpcException;
 import dev.nightjar.clientcore.cache.SubscribedCache;
@@ -31,11 +34,14 @@ import java.net.URI;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
 import java.util.concurrent.Semaphore;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** Implements {@link Store} on any transport. Its views share the connection, the threads and the limits. Thread-safe. */
@@ -67,7 +73,7 @@ public final class RpcStore implements Store {
 
     @Override
     public RpcStore withTimeout(Duration timeout) {
-        return new RpcStore(new Rpc(rpc.router(), rpc.threads(), timeout), messages, limits);
+        return new RpcStore(new Rpc(rpc.router(), rpc.threads(), timeout, rpc.observers()), messages, limits);
     }
 
     @Override
@@ -75,10 +81,28 @@ public final class RpcStore implements Store {
         return new RpcStore(rpc, messages.withNamespace(prefix), limits);
     }
 
+    @Override
+    public RpcStore withObserver(StoreObserver observer) {
+        return new RpcStore(
+                new Rpc(rpc.router(), rpc.threads(), rpc.timeout(), rpc.observers().with(observer)), messages, limits);
+    }
+
     @CanIgnoreReturnValue
     private <T> T run(Command<T> command) {
+        Observation observation = rpc.observers().start(command.operation());
         try {
-            return command.decoder().apply(rpc.await(command.request()).message());
+            T result = await(command, observation.traceContext());
+            observation.end(null);
+            return result;
+        } catch (RuntimeException | Error e) {
+            observation.end(e);
+            throw e;
+        }
+    }
+
+    private <T> T await(Command<T> command, Map<String, String> traceContext) {
+        try {
+            return command.decoder().apply(rpc.await(command.request().withTraceContext(traceContext)).message());
         } catch (RpcException e) {
             throw convert(command, e);
         }
@@ -171,15 +195,20 @@ public final class RpcStore implements Store {
     @Override
     public Flow.Publisher<WatchBatch> watch(Watch watch) {
         Objects.requireNonNull(watch, "watch");
-        return StreamSubscription.publisher(() -> open(watch), rpc.threads()::forListener);
+        return StreamSubscription.publisher(() -> open(watch), this::forListener);
     }
 
     @Override
     public WatchListener.Registration watch(Watch watch, WatchListener listener) {
         ListenerSubscriber subscriber = new ListenerSubscriber(watch, listener);
-        var subscription = new StreamSubscription<>(open(watch), rpc.threads()::forListener);
+        var subscription = new StreamSubscription<>(open(watch), this::forListener);
         subscription.start(subscriber);
         return subscription::cancel;
+    }
+
+    /** Called on the thread that subscribes. */
+    private Runnable forListener(BooleanSupplier task) {
+        return rpc.threads().forListener(rpc.observers().captureContext().wrap(task));
     }
 
     private Source<WatchBatch> open(Watch watch) {
@@ -193,7 +222,7 @@ public final class RpcStore implements Store {
                 () -> rpc.router().failsOver()
                         ? new ResumingSubscription(rpc, messages, subscription)
                         : SubscribeSource.open(rpc, messages, subscription, false),
-                rpc.threads()::forListener);
+                this::forListener);
     }
 
     /** A cache resumes by itself. Its stream requires a leader, so that it does not appear connected in a partition. */
@@ -224,29 +253,40 @@ public final class RpcStore implements Store {
 
         private <T> CompletableFuture<T> submit(Command<T> command, Semaphore freeBytes) {
             int bytes = Math.max(MIN_REQUEST_BYTES, command.request().message().length);
+            Observers.Context context = rpc.observers().captureContext();
+            Observation observation = rpc.observers().start(command.operation());
             if (!freeBytes.tryAcquire(bytes)) {
-                return CompletableFuture.failedFuture(
-                        new UnavailableException("too many requests are in flight", null));
+                var rejection = new UnavailableException("too many requests are in flight", null);
+                observation.end(rejection);
+                return CompletableFuture.failedFuture(rejection);
             }
-            CompletableFuture<Rpc.Response> call = rpc.start(command.request());
+            CompletableFuture<Rpc.Response> call = rpc.start(command.request().withTraceContext(observation.traceContext()));
             CompletableFuture<T> result = new CompletableFuture<>();
             var unusedCompletion = call.whenCompleteAsync(
                     (response, error) -> {
+                        Observers.Scope scope = context.enter();
                         try {
-                            if (error == null) {
-                                result.complete(command.decoder().apply(response.message()));
-                            } else {
-                                result.completeExceptionally(convert(command, RpcException.of(error)));
-                            }
+                            T value = decode(command, response, error);
+                            observation.end(null);
+                            result.complete(value);
                         } catch (RuntimeException | Error e) {
+                            observation.end(e);
                             result.completeExceptionally(e);
                         } finally {
                             freeBytes.release(bytes); // a callback that blocks still counts
+                            scope.exit();
                         }
                     },
                     rpc.threads());
             var unusedCancellation = result.whenComplete((value, error) -> call.cancel(false));
             return result;
+        }
+
+        private <T> T decode(Command<T> command, Rpc.@Nullable Response response, @Nullable Throwable error) {
+            if (error == null) {
+                return command.decoder().apply(Objects.requireNonNull(response).message());
+            }
+            throw error instanceof CancellationException cancelled ? cancelled : convert(command, RpcException.of(error));
         }
 
         private CompletableFuture<@Nullable Void> withoutResult(CompletableFuture<?> call) {

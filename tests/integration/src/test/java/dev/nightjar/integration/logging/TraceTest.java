@@ -7,7 +7,11 @@ package dev.nightjar.integration.logging;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.KeyRange;
+import dev.nightjar.Store;
+import dev.nightjar.client.NightjarClient;
 import dev.nightjar.integration.driver.ApiClient;
+import dev.nightjar.integration.driver.Await;
 import dev.nightjar.integration.driver.ClusterSize;
 import dev.nightjar.integration.driver.FreshServer;
 import dev.nightjar.integration.driver.OnEveryServer;
@@ -18,8 +22,11 @@ import dev.nightjar.proto.etcdserverpb.PutRequest;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import io.grpc.Metadata;
 import io.grpc.stub.MetadataUtils;
+import io.opentelemetry.api.trace.Tracer;
+import io.opentelemetry.sdk.trace.SdkTracerProvider;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -56,21 +63,23 @@ class TraceTest {
         FreshServer.deleteTree(directory);
     }
 
-    /** Runs a server and sends it one put and one range with a trace context, and two puts without. */
-    private void call(String... flags) {
+    private ServerUnderTest newServer(String... flags) {
         List<String> tracingFlags = List.of(
                 "--enable-distributed-tracing",
                 "--distributed-tracing-address=" + collector.address(),
                 "--distributed-tracing-service-name=store",
                 "--distributed-tracing-instance-id=one");
+        return kind.newServer(
+                directory, Stream.concat(tracingFlags.stream(), Stream.of(flags)).toList());
+    }
+
+    /** Runs a server and sends it one put and one range with a trace context, and two puts without. */
+    private void call(String... flags) {
         Metadata traceContext = new Metadata();
         traceContext.put(
                 Metadata.Key.of("traceparent", Metadata.ASCII_STRING_MARSHALLER),
                 "00-" + TRACE_ID + "-" + CALLER_SPAN_ID + "-01");
-        try (ServerUnderTest server = kind.newServer(
-                        directory,
-                        Stream.concat(tracingFlags.stream(), List.of(flags).stream())
-                                .toList());
+        try (ServerUnderTest server = newServer(flags);
                 ApiClient api = new ApiClient(server.endpoint())) {
             server.start();
             var _ = api.put("a", "1");
@@ -109,6 +118,33 @@ class TraceTest {
         if (kind.isNightjar()) {
             assertChildSpans(serverSpans().getFirst(), "commit", "apply");
             assertChildSpans(serverSpans().getLast(), "read barrier", "read");
+        }
+    }
+
+    @Test
+    void java_client_carries_the_trace_to_the_server_and_into_callbacks() {
+        try (SdkTracerProvider tracing = SdkTracerProvider.builder().build();
+                ServerUnderTest server = newServer()) {
+            Tracer tracer = tracing.get("test");
+            var order = tracer.spanBuilder("order").startSpan();
+            String traceId = order.getSpanContext().getTraceId();
+            try (NightjarClient client = NightjarClient.builder()
+                            .endpoints(server.endpoint())
+                            .requestTimeout(Duration.ofMinutes(1))
+                            .observer(new TracingObserver(tracer))
+                            .build();
+                    var _ = order.makeCurrent()) {
+                Store store = client.store();
+                // The server starts later, so this callback runs on a thread of the client.
+                var read = store.async().put("a", "1").thenApply(_ -> store.get("a"));
+                server.start();
+                assertThat(read).succeedsWithin(Duration.ofMinutes(1));
+                assertThat(store.scan(KeyRange.all())).hasSize(1);
+            }
+
+            Await.until("three spans", Duration.ofMinutes(1), () -> serverSpans().size() >= 3);
+            assertThat(serverSpans()).extracting(Span::traceId).containsOnly(traceId);
+            assertThat(serverSpans()).extracting(Span::name).containsOnly("etcdserverpb.KV/Put", "etcdserverpb.KV/Range");
         }
     }
 
