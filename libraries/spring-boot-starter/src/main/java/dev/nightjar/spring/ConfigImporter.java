@@ -92,6 +92,7 @@ final class ConfigImporter implements ApplicationListener<SpringApplicationEvent
         Collection<KeyValue> entries = List.of();
         boolean required = locations.stream().anyMatch(ConfigLocation::isRequired);
         boolean embedded = NightjarEmbeddedProperties.isActive(binder);
+        String origin = embedded ? "the embedded cluster" : "nightjar.endpoints " + properties.endpoints();
         try (Connection connection = embedded
                 ? startMember(binder, properties)
                 : new Connection.Remote(properties.connect(name -> bundle(binder, name)))) {
@@ -107,9 +108,7 @@ final class ConfigImporter implements ApplicationListener<SpringApplicationEvent
                     .map(ConfigLocation::declaration)
                     .distinct()
                     .toList();
-            String message = "cannot import " + imports + " from "
-                    + (embedded ? "the embedded cluster" : "nightjar.endpoints " + properties.endpoints()) + ": "
-                    + e.getMessage();
+            String message = "cannot import " + imports + " from " + origin + ": " + e.getMessage();
             if (!(e instanceof UnavailableException)) {
                 throw new IllegalStateException(message, e);
             } else if (required) {
@@ -122,16 +121,16 @@ final class ConfigImporter implements ApplicationListener<SpringApplicationEvent
             warn(event, message);
         }
         ImportedConfig config = new ImportedConfig(locations, format, entries);
-        for (ConfigLocation location : locations) {
-            if (location.isRequired() && entries.stream().noneMatch(entry -> location.has(entry, format))) {
-                if (location.isDocument(format)) {
-                    failUnlessIgnored(location, binder);
-                } else {
-                    warn(event, "the imported prefix " + location.key(format) + " has no keys");
-                }
-            }
-            config.documentsOf(location).forEach(source -> warnOfIgnored(event, source));
+        for (ConfigLocation missing : config.missing()) {
+            String namespace =
+                    properties.namespace().isEmpty() ? "" : " in nightjar.namespace " + properties.namespace();
+            failUnlessIgnored(
+                    missing,
+                    "cannot import " + missing.declaration() + " from " + origin + ": there is no key "
+                            + (missing.isDocument(format) ? "" : "under ") + missing.key(format) + namespace,
+                    binder);
         }
+        locations.forEach(location -> config.documentsOf(location).forEach(source -> warnOfIgnored(event, source)));
         config.applyTo(environment);
     }
 
@@ -143,11 +142,15 @@ final class ConfigImporter implements ApplicationListener<SpringApplicationEvent
         return Connection.Embedded.of(instance, properties);
     }
 
-    private static void failUnlessIgnored(ConfigLocation missing, Binder binder) {
+    private static void failUnlessIgnored(ConfigLocation missing, String problem, Binder binder) {
         if (binder.bind("spring.config.on-not-found", ConfigDataNotFoundAction.class)
                         .orElse(null)
                 != ConfigDataNotFoundAction.IGNORE) {
-            throw new ConfigDataLocationNotFoundException(ConfigDataLocation.of(missing.declaration()));
+            throw new ConfigDataLocationNotFoundException(
+                    ConfigDataLocation.of(missing.declaration()),
+                    problem + ". Correct the import, store the configuration first (in a test, as the seed), or import"
+                            + " optional:" + missing.declaration(),
+                    null);
         }
     }
 

@@ -166,6 +166,9 @@ final class ConfigRefresher implements LocalCache.Listener {
         try {
             var config = new ImportedConfig(
                     locations, format, snapshot.range(KeyRange.all()).values());
+            config.missing()
+                    .forEach(missing -> LOG.warn(
+                            "the required import {} has no keys at revision {}", missing, snapshot.revision()));
             synchronized (environmentLock) {
                 MutablePropertySources sources = context.getEnvironment().getPropertySources();
                 MutablePropertySources before = new MutablePropertySources(sources);

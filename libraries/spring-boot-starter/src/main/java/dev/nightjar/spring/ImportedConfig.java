@@ -11,9 +11,11 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.WeakHashMap;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.config.ConfigDataEnvironmentPostProcessor;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
@@ -53,9 +55,25 @@ final class ImportedConfig {
     /** The lists are in ascending order of precedence. */
     private final Map<ConfigLocation, List<MapPropertySource>> documents = new LinkedHashMap<>();
 
+    private final List<ConfigLocation> missing;
+
     /** @throws IllegalArgumentException with the key of a malformed document */
     ImportedConfig(List<ConfigLocation> locations, ConfigFormat format, Collection<KeyValue> entries) {
         locations.forEach(location -> documents.put(location, format.parse(location, entries)));
+        // Like a directory, a prefix may have only the configuration of a profile. Like a file, a document must exist.
+        Set<String> found = locations.stream()
+                .filter(location -> location.profile() == null || !location.isDocument(format))
+                .filter(location -> entries.stream().anyMatch(entry -> location.has(entry, format)))
+                .map(ConfigLocation::declaration)
+                .collect(Collectors.toSet());
+        missing = locations.stream()
+                .filter(location -> location.isRequired() && !found.contains(location.declaration()))
+                .toList();
+    }
+
+    /** Returns the required imports that have no keys. */
+    List<ConfigLocation> missing() {
+        return missing;
     }
 
     static List<MapPropertySource> documentsOf(@Nullable String id, ConfigLocation location) {

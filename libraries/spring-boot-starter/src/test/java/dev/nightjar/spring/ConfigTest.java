@@ -132,13 +132,57 @@ class ConfigTest {
     @ExtendWith(OutputCaptureExtension.class)
     void what_would_have_no_effect_is_reported(NightjarCluster cluster, CapturedOutput log) {
         cluster.put("/app/application.yaml", "spring.profiles.active: dev");
-        String imports = "--spring.config.import=nightjar:/app/,nightjar:/typo/,optional:nightjar:/absent.yaml";
+        String imports =
+                "--spring.config.import=nightjar:/app/,optional:nightjar:/absent/,optional:nightjar:/absent.yaml";
         try (var context = Application.run(cluster, imports)) {
             assertThat(context.getEnvironment().getActiveProfiles()).isEmpty();
-            assertThat(log.getAll()).contains("/typo/ has no keys", "spring.profiles.active in nightjar:/app/");
+            assertThat(log.getAll()).contains("spring.profiles.active in nightjar:/app/");
         }
-        assertThatThrownBy(() -> Application.run(cluster, "--spring.config.import=nightjar:/absent.yaml"))
-                .isInstanceOf(ConfigDataLocationNotFoundException.class);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            nightjar:/app/,nightjar:/typo/ | --min=1                       | nightjar:/typo/
+            nightjar:/ap                   | --min=1                       | nightjar:/ap
+            nightjar:/app/                 | --nightjar.namespace=/other/  | nightjar:/app/
+            nightjar:/db/                  | --spring.profiles.active=prod | nightjar:/db/
+            nightjar:/absent.yaml          | --min=1                       | nightjar:/absent.yaml
+            nightjar:/db.yaml              | --spring.profiles.active=dev  | nightjar:/db.yaml
+            """)
+    void required_import_that_finds_nothing_fails_the_start(
+            String imports, String argument, String missing, NightjarCluster cluster) {
+        cluster.put("/db,dev/min", "5");
+        cluster.put("/db-dev.yaml", "min: 5");
+
+        assertThatThrownBy(() -> Application.run(cluster, "--spring.config.import=" + imports, argument)
+                        .close())
+                .isInstanceOf(ConfigDataLocationNotFoundException.class)
+                .hasMessageContainingAll("cannot import " + missing, cluster.connectString(), "optional:" + missing);
+    }
+
+    @Test
+    @ExtendWith(OutputCaptureExtension.class)
+    void keys_of_an_active_profile_satisfy_a_required_prefix_and_their_loss_is_logged(
+            NightjarCluster cluster, Store store, CapturedOutput log) {
+        cluster.put("/db,dev/min", "5");
+        try (var context =
+                Application.run(cluster, "--spring.config.import=nightjar:/db/", "--spring.profiles.active=dev")) {
+            assertThat(limits(context)).isEqualTo("5..0");
+            assertThat(log.getAll()).doesNotContain("has no keys");
+
+            store.delete("/db,dev/min");
+
+            awaitLimits(context, "0..0");
+            assertThat(log.getAll()).contains("the required import nightjar:/db/ has no keys");
+        }
+    }
+
+    @Test
+    void missing_import_is_ignored_if_missing_files_are(NightjarCluster cluster) {
+        try (var context =
+                Application.run(cluster, IMPORT + ",nightjar:/typo/", "--spring.config.on-not-found=ignore")) {
+            assertThat(limits(context)).isEqualTo("1..2");
+        }
     }
 
     @ParameterizedTest
