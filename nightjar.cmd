@@ -108,7 +108,7 @@ echo \target\>.build\windows\excluded
 echo \src\test\>>.build\windows\excluded
 for %%d in (build-support common server libraries tools) do xcopy %%d .build\windows\%next%\%%d /s /i /exclude:.build\windows\excluded >nul
 xcopy .\pom.xml .build\windows\%next%\ >nul
-call :maven -Pdist -pl server/launcher,tools/ctl -am clean package
+call :maven -Pdist -Dmaven.javadoc.skip=true -pl server/launcher,tools/ctl -am clean package
 if errorlevel 1 exit /b 1
 copy server\launcher\target\dist\nightjar-launcher.jar .build\windows\%next%\server.jar >nul
 if errorlevel 1 exit /b 1
@@ -127,5 +127,5 @@ exit /b 0
 echo nightjar: building; this takes about a minute 1>&2
 setlocal
 set "JAVA_HOME=%jdk%"
-call .\mvnw.cmd -B --threads 1C -Dmaven.test.skip=true -Dmaven.javadoc.skip=true %* 1>&2
+call .\mvnw.cmd -B --threads 1C -Dmaven.test.skip=true %* 1>&2
 exit /b %errorlevel%

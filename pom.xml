@@ -45,6 +45,7 @@
     <module>libraries/runtime</module>
     <module>libraries/junit</module>
     <module>libraries/spring-boot-starter</module>
+    <module>libraries/bom</module>
     <module>tools/ctl</module>
     <module>bench</module>
     <module>tests/integration</module>

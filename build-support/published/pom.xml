@@ -233,6 +233,31 @@
           </executions>
         </plugin>
         <plugin>
+          <!-- Replaces the contents of the sources jar. A module that shades lists this plugin after the shade plugin. -->
+          <groupId>org.codehaus.mojo</groupId>
+          <artifactId>exec-maven-plugin</artifactId>
+          <executions>
+            <execution>
+              <id>bundled-sources</id>
+              <goals>
+                <goal>exec</goal>
+              </goals>
+              <configuration>
+                <executable>${java.home}/bin/java</executable>
+                <arguments>
+                  <argument>-XX:TieredStopAtLevel=1</argument>
+                  <argument>${project.basedir}/../../build-support/BundledSources.java</argument>
+                  <argument>${project.basedir}/../..</argument>
+                  <argument>${project.build.directory}/${project.build.finalName}.jar</argument>
+                  <argument>${project.build.outputTimestamp}</argument>
+                  <argument>${nightjar.relocated}</argument>
+                  <argument>${nightjar.relocated.slf4j}</argument>
+                </arguments>
+              </configuration>
+            </execution>
+          </executions>
+        </plugin>
+        <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-javadoc-plugin</artifactId>
           <version>3.12.0</version>

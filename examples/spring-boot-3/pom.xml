@@ -14,11 +14,22 @@
   <artifactId>spring-boot-3</artifactId>
   <version>1.0</version>
 
+  <dependencyManagement>
+    <dependencies>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-bom</artifactId>
+        <version>0.5.0</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+    </dependencies>
+  </dependencyManagement>
+
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-spring-boot-starter</artifactId>
-      <version>0.5.0</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
@@ -41,7 +52,6 @@
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-junit</artifactId>
-      <version>0.5.0</version>
       <scope>test</scope>
     </dependency>
   </dependencies>

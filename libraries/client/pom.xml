@@ -105,6 +105,16 @@
           </execution>
         </executions>
       </plugin>
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>exec-maven-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>bundled-sources</id>
+            <phase>${nightjar.shade.phase}</phase>
+          </execution>
+        </executions>
+      </plugin>
     </plugins>
   </build>
 

@@ -135,6 +135,16 @@
         </executions>
       </plugin>
       <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>exec-maven-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>bundled-sources</id>
+            <phase>${nightjar.shade.phase}</phase>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
         <!-- This module's API is in the api module. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-javadoc-plugin</artifactId>

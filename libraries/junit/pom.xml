@@ -40,6 +40,14 @@
       <scope>test</scope>
     </dependency>
     <dependency>
+      <!-- Orders the reactor build, for JarContentsTest. -->
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-bom</artifactId>
+      <version>${project.version}</version>
+      <type>pom</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <groupId>ch.qos.logback</groupId>
       <artifactId>logback-classic</artifactId>
       <scope>test</scope>
@@ -76,6 +84,16 @@
                 </includes>
               </artifactSet>
             </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>exec-maven-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>bundled-sources</id>
+            <phase>${nightjar.shade.phase}</phase>
           </execution>
         </executions>
       </plugin>

@@ -5,6 +5,7 @@
 package dev.nightjar.packaging;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.nightjar.Nightjar;
 import dev.nightjar.client.NightjarClient;
@@ -18,6 +19,7 @@ import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -182,6 +184,72 @@ class JarContentsTest {
                 .isEmpty();
     }
 
+    private static boolean isThirdParty(String name) {
+        return name.matches("dev/nightjar/(client/)?internal/(at|com|io|org)/.*");
+    }
+
+    @Test
+    void sources_jars_have_every_class_of_this_project_under_its_relocated_name() throws IOException {
+        for (Path jar : List.of(API, CLIENT, EMBEDDED, JUNIT)) {
+            try (ZipFile sources = new ZipFile(jar.toString().replaceFirst("\\.jar$", "-sources.jar"))) {
+                for (String name : files(jar)) {
+                    if (name.matches("[^$]*\\.class") && !isThirdParty(name)) {
+                        ZipEntry source = sources.getEntry(name.replace(".class", ".java"));
+                        assertThat(source).as(name).isNotNull();
+                        String packageName = name.replaceFirst("/[^/]*$", "").replace('/', '.');
+                        assertThat(new String(sources.getInputStream(source).readAllBytes(), StandardCharsets.UTF_8))
+                                .contains("package " + packageName + ";")
+                                .doesNotContain("import io.", "import dev.nightjar.base.");
+                    }
+                }
+            }
+        }
+    }
+
+    @Test
+    void relocated_source_has_the_line_numbers_of_its_class() throws IOException {
+        Path sources = Path.of(CLIENT.toString().replaceFirst("\\.jar$", "-sources.jar"));
+        StackTraceElement frame = catchThrowable(() -> NightjarClient.connect("ann:secret@host:1"))
+                .getStackTrace()[0];
+
+        assertThat(frame.getClassName()).startsWith("dev.nightjar.client.internal.");
+        assertThat(text(sources, frame.getClassName().replace('.', '/') + ".java")
+                        .lines())
+                .element(frame.getLineNumber() - 1)
+                .asString()
+                .contains("throw new IllegalArgumentException");
+    }
+
+    @Test
+    void bom_manages_the_published_artifacts_and_nothing_else() throws IOException {
+        String bom = Files.readString(Path.of("../bom/target/published-pom.xml"));
+        String runtime = runtimeJar().getFileName().toString();
+        List<String> expected = new ArrayList<>();
+        try (var modules = Files.newDirectoryStream(Path.of(".."))) {
+            for (Path module : modules) {
+                Path pom = module.resolve("pom.xml");
+                if (Files.exists(pom) && Files.readString(pom).contains("nightjar-published")) {
+                    expected.add("nightjar-" + module.getFileName());
+                }
+            }
+        }
+
+        assertThat(elements(bom, "artifactId")).hasSameElementsAs(expected);
+        assertThat(elements(bom, "version")).containsOnly(Version.NIGHTJAR);
+        assertThat(elements(bom, "classifier")).anyMatch(name -> runtime.endsWith("-" + name + ".jar"));
+        assertThat(bom)
+                .contains("<dependencyManagement>", "<license>", "<developer>")
+                .doesNotContain("<parent>", "${");
+    }
+
+    private static List<String> elements(String pom, String name) {
+        return Pattern.compile("<" + name + ">(.*)</")
+                .matcher(pom)
+                .results()
+                .map(found -> found.group(1))
+                .toList();
+    }
+
     @Test
     void notice_names_every_library() throws IOException {
         assertNoticeIsComplete(EMBEDDED, INTERNAL);
@@ -195,9 +263,7 @@ class JarContentsTest {
                 .map(found -> prefix + found.group(1).replace('.', '/') + "/")
                 .toList();
         assertThat(CLASSES.keySet())
-                .filteredOn(name -> name.matches(
-                        prefix + "(?!proto|base|fs|clientcore|wire|consensus|mvcc|watch|state|backup|standby"
-                                + "|gateway|config|peer|node|services|member|embedded|logging|testkit).*"))
+                .filteredOn(name -> name.startsWith(prefix) && isThirdParty(name))
                 .isNotEmpty()
                 .filteredOn(name -> named.stream().noneMatch(name::startsWith))
                 .isEmpty();
@@ -265,11 +331,7 @@ class JarContentsTest {
             throws IOException {
         String pom = Files.readString(Path.of("..", module, "target", "published-pom.xml"));
 
-        assertThat(Pattern.compile("<artifactId>(.*)</artifactId>")
-                        .matcher(pom)
-                        .results()
-                        .map(found -> found.group(1)))
-                .containsExactly(("nightjar-" + module + " " + dependencies).split(" "));
+        assertThat(elements(pom, "artifactId")).containsExactly(("nightjar-" + module + " " + dependencies).split(" "));
         assertThat(pom)
                 .contains("<name>", "<description>", "<license>", "<developer>")
                 .doesNotContain("<parent>", "<classifier>", "${");

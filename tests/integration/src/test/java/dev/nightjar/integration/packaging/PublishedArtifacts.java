@@ -38,7 +38,7 @@ public final class PublishedArtifacts {
         }
     }
 
-    /** Returns the published POM of one of the {@link #MODULES}, or of the runtime. */
+    /** Returns the published POM of one of the {@link #MODULES}, of the runtime, or of the BOM. */
     public static Path pom(String module) {
         return target(module).resolve("published-pom.xml");
     }
