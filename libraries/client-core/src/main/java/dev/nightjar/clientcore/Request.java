@@ -78,17 +78,34 @@ public record Request(
     }
 
     public Request withMaxSilence(Duration silence) {
-        return new Request(method, message, kind, requireLeader, maxResponseBytes, silence.toNanos(), deadlineNanos, traceContext);
+        return new Request(
+                method, message, kind, requireLeader, maxResponseBytes, silence.toNanos(), deadlineNanos, traceContext);
     }
 
     public Request withDeadline(Duration timeout) {
-        return new Request(method, message, kind, requireLeader, maxResponseBytes, maxSilenceNanos, timeout.toNanos(), traceContext);
+        return new Request(
+                method,
+                message,
+                kind,
+                requireLeader,
+                maxResponseBytes,
+                maxSilenceNanos,
+                timeout.toNanos(),
+                traceContext);
     }
 
     public Request withTraceContext(Map<String, String> headers) {
         return headers.isEmpty()
                 ? this
-                : new Request(method, message, kind, requireLeader, maxResponseBytes, maxSilenceNanos, deadlineNanos, headers);
+                : new Request(
+                        method,
+                        message,
+                        kind,
+                        requireLeader,
+                        maxResponseBytes,
+                        maxSilenceNanos,
+                        deadlineNanos,
+                        headers);
     }
 
     /** Returns the headers of a call. The token is empty if there is none. */

@@ -54,7 +54,8 @@ public final class NightjarClient implements AutoCloseable {
     private final FailoverRouter router;
     private final RpcStore store;
 
-    private NightjarClient(FailoverRouter.Options options, Duration requestTimeout, String namespace, Observers observers) {
+    private NightjarClient(
+            FailoverRouter.Options options, Duration requestTimeout, String namespace, Observers observers) {
         router = new FailoverRouter(
                 options,
                 threads,

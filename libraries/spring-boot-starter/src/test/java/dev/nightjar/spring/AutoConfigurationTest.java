@@ -85,7 +85,8 @@ class AutoConfigurationTest {
             assertThat(meters.get("nightjar.client.requests").timers())
                     .map(timer -> timer.getId().getTag("operation") + " "
                             + timer.getId().getTag("outcome") + " " + timer.count())
-                    .containsExactlyInAnyOrder("put success 2", "get success 1", "revokeLease LeaseNotFoundException 2");
+                    .containsExactlyInAnyOrder(
+                            "put success 2", "get success 1", "revokeLease LeaseNotFoundException 2");
             assertThat(observed).containsExactly("put", "get", "put", "revokeLease", "revokeLease");
         }
     }

@@ -177,7 +177,8 @@ public final class SubscribedCache implements LocalCache {
 
     @Override
     public WatchListener.Registration addListener(Listener listener) {
-        return contents.addListener(Objects.requireNonNull(listener, "listener"), rpc.observers().captureContext());
+        return contents.addListener(
+                Objects.requireNonNull(listener, "listener"), rpc.observers().captureContext());
     }
 
     @Override

@@ -24,6 +24,8 @@ import io.grpc.Metadata;
 import io.grpc.stub.MetadataUtils;
 import io.opentelemetry.api.trace.Tracer;
 import io.opentelemetry.sdk.trace.SdkTracerProvider;
+import io.opentelemetry.sdk.trace.export.SimpleSpanProcessor;
+import io.opentelemetry.sdk.trace.export.SpanExporter;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -70,7 +72,8 @@ class TraceTest {
                 "--distributed-tracing-service-name=store",
                 "--distributed-tracing-instance-id=one");
         return kind.newServer(
-                directory, Stream.concat(tracingFlags.stream(), Stream.of(flags)).toList());
+                directory,
+                Stream.concat(tracingFlags.stream(), Stream.of(flags)).toList());
     }
 
     /** Runs a server and sends it one put and one range with a trace context, and two puts without. */
@@ -123,7 +126,9 @@ class TraceTest {
 
     @Test
     void java_client_carries_the_trace_to_the_server_and_into_callbacks() {
-        try (SdkTracerProvider tracing = SdkTracerProvider.builder().build();
+        var discard = SimpleSpanProcessor.create(SpanExporter.composite()); // without any, the SDK creates no spans
+        try (SdkTracerProvider tracing =
+                        SdkTracerProvider.builder().addSpanProcessor(discard).build();
                 ServerUnderTest server = newServer()) {
             Tracer tracer = tracing.get("test");
             var order = tracer.spanBuilder("order").startSpan();
@@ -142,9 +147,12 @@ class TraceTest {
                 assertThat(store.scan(KeyRange.all())).hasSize(1);
             }
 
-            Await.until("three spans", Duration.ofMinutes(1), () -> serverSpans().size() >= 3);
+            Await.until(
+                    "three spans", Duration.ofMinutes(1), () -> serverSpans().size() >= 3);
             assertThat(serverSpans()).extracting(Span::traceId).containsOnly(traceId);
-            assertThat(serverSpans()).extracting(Span::name).containsOnly("etcdserverpb.KV/Put", "etcdserverpb.KV/Range");
+            assertThat(serverSpans())
+                    .extracting(Span::name)
+                    .containsOnly("etcdserverpb.KV/Put", "etcdserverpb.KV/Range");
         }
     }
 

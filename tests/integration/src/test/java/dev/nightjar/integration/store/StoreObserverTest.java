@@ -15,7 +15,6 @@ import dev.nightjar.StoreObserver;
 import dev.nightjar.Subscription;
 import dev.nightjar.Watch;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
@@ -41,7 +40,10 @@ class StoreObserverTest {
     private final StoreObserver recorder = new StoreObserver() {
         @Override
         public Observation start(String operation) {
-            return error -> ended.add(error == null ? operation : operation + " " + error.getClass().getSimpleName());
+            return error -> ended.add(
+                    error == null
+                            ? operation
+                            : operation + " " + error.getClass().getSimpleName());
         }
 
         @Override
@@ -62,7 +64,10 @@ class StoreObserverTest {
 
     @Test
     void each_request_of_a_view_has_ended_once_when_its_caller_gets_the_result() {
-        Store store = server.store().withObserver(recorder).withTimeout(Duration.ofMinutes(1)).withNamespace("a/");
+        Store store = server.store()
+                .withObserver(recorder)
+                .withTimeout(Duration.ofMinutes(1))
+                .withNamespace("a/");
 
         server.store().put("unobserved", "");
         store.put("key", "1");
@@ -75,7 +80,13 @@ class StoreObserverTest {
 
         assertThat(ended)
                 .containsExactly(
-                        "put", "get", "range", "scan", "txn", "revokeLease LeaseNotFoundException", "renewLease LeaseNotFoundException");
+                        "put",
+                        "get",
+                        "range",
+                        "scan",
+                        "txn",
+                        "revokeLease LeaseNotFoundException",
+                        "renewLease LeaseNotFoundException");
     }
 
     @Test
@@ -156,7 +167,8 @@ class StoreObserverTest {
         @Override
         public Map<String, String> traceContext() {
             run("traceContext");
-            return Map.of("no name", "", "grpc-timeout", "soon", "traceparent", "a\r\n", "tracestate", "x".repeat(1 << 20));
+            return Map.of(
+                    "no name", "", "grpc-timeout", "soon", "traceparent", "a\r\n", "tracestate", "x".repeat(1 << 20));
         }
 
         @Override
