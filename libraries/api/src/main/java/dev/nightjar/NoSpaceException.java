@@ -5,7 +5,8 @@
 package dev.nightjar;
 
 /**
- * The quota or the disk is full and the NOSPACE alarm is active. Reads, deletions and compaction still work.
+ * The quota or the disk is full and the NOSPACE alarm is active, or the server has no memory for more keys or leases.
+ * Reads, deletions and compaction still work.
  */
 public final class NoSpaceException extends NightjarException {
     /** Creates an exception with a message. */

@@ -19,7 +19,8 @@ import java.util.concurrent.Flow;
  *
  * <p>Methods block for at most the {@linkplain #withTimeout request timeout}. Within it, a remote store retries reads,
  * and writes that are known not to have been applied. Each method may throw {@link UnavailableException},
- * {@link AuthException} and {@link InvalidRequestException}; a write may also throw {@link OutcomeUnknownException}.
+ * {@link AuthException}, {@link InvalidRequestException} and {@link ResponseTooLargeException}; a write may also throw
+ * {@link OutcomeUnknownException}.
  */
 public interface Store {
     /** Reads one key. */
@@ -42,6 +43,7 @@ public interface Store {
      * range.
      *
      * @throws CompactedException if the requested revision has been compacted
+     * @throws ResponseTooLargeException if the result can never fit into memory
      */
     Result.Range range(Op.Range read);
 
@@ -157,9 +159,9 @@ public interface Store {
      * embedded store observes its own member, and delivers no events while that member is partitioned from the cluster.
      *
      * @return a cold publisher that never completes normally. It fails with {@link CompactedException} if history that
-     *     the subscriber still needs is gone, {@link AuthException}, {@link InvalidRequestException}, or
-     *     {@link UnavailableException} if the watch cannot be registered, the store is closed, or an embedded server is
-     *     short of memory
+     *     the subscriber still needs is gone or one revision is too large for the heap, {@link AuthException},
+     *     {@link InvalidRequestException}, or {@link UnavailableException} if the watch cannot be registered, the store is
+     *     closed, or an embedded server is short of memory
      */
     Flow.Publisher<WatchBatch> watch(Watch watch);
 
@@ -180,8 +182,9 @@ public interface Store {
      * times and authors, and a revoked permission is noticed only on reconnecting.
      *
      * @return a cold publisher that never completes normally. It fails with {@link AuthException} if the user lacks or
-     *     loses permission to read one of the ranges, {@link InvalidRequestException} if a range is malformed, or
-     *     {@link UnavailableException}, after which the subscriber can {@linkplain Subscription#withResumeToken resume}
+     *     loses permission to read one of the ranges, {@link InvalidRequestException} if a range is malformed,
+     *     {@link ResponseTooLargeException} if a single entry is too large, or {@link UnavailableException}, after which
+     *     the subscriber can {@linkplain Subscription#withResumeToken resume}
      */
     Flow.Publisher<SubscriptionMessage> subscribe(Subscription subscription);
 

@@ -13,6 +13,10 @@ public interface Call {
     int MAX_WATCH_BYTES =
             (int) Math.min(1 << 30, Math.max(16 << 20, Runtime.getRuntime().maxMemory() / 8));
 
+    /** A larger response can never be parsed, because its bytes and their copies are on the heap together. */
+    int MAX_RESPONSE_BYTES =
+            (int) Math.min(Integer.MAX_VALUE, Runtime.getRuntime().maxMemory() / 2);
+
     /** Sets the listener for new responses and the status. It runs on an event loop and must not block. */
     void onChange(Runnable listener);
 

@@ -9,6 +9,7 @@ import dev.nightjar.InvalidRequestException;
 import dev.nightjar.LeaseNotFoundException;
 import dev.nightjar.NightjarException;
 import dev.nightjar.NoSpaceException;
+import dev.nightjar.ResponseTooLargeException;
 import dev.nightjar.UnavailableException;
 import io.grpc.Status;
 import java.io.IOException;
@@ -35,7 +36,9 @@ public final class Errors {
     static final String INVALID_TOKEN = "etcdserver: invalid auth token";
     static final String AUTH_NOT_ENABLED = "etcdserver: authentication is not enabled";
 
-    private static final String NO_SPACE = "etcdserver: mvcc: database space exceeded";
+    /** The store takes no more data until some is deleted, or it gets more disk space or memory. */
+    private static final Pattern NO_SPACE =
+            Pattern.compile("etcdserver: mvcc: database space exceeded|nightjar: not enough memory for .*");
 
     /** Temporary conditions under which a request is rejected before it has any effect. */
     private static final Set<String> TRY_AGAIN = Set.of(
@@ -56,10 +59,13 @@ public final class Errors {
             + "|(value|lease) is provided|too many operations|duplicate key|request is too large|too large lease"
             + "|requested lease not found|permission denied|mvcc: (required revision|database space)).*");
 
-    private static final Pattern REQUEST_TOO_LARGE =
-            Pattern.compile("received message larger than max|HTTP status code 413");
+    /** A server sends up to 2 GiB. A lower limit for sending is that of grpc-proxy, when it forwards a request. */
+    private static final Pattern REQUEST_TOO_LARGE = Pattern.compile("received message larger than max"
+            + "|send message larger than max (?!.* 2147483647)|HTTP status code 413");
+
+    private static final String ABOVE_CLIENT_LIMIT = "exceeds maximum size";
     private static final Pattern RESPONSE_TOO_LARGE =
-            Pattern.compile("send message larger than max|exceeds maximum size|does not fit into");
+            Pattern.compile("send message larger than max .* 2147483647|does not fit into|" + ABOVE_CLIENT_LIMIT);
 
     /** etcd passes on errors of Go's contexts and network calls, as between a follower and its leader, without a code. */
     private static final Pattern UNTYPED_FAILURE =
@@ -102,7 +108,7 @@ public final class Errors {
                         status.getCause() instanceof IOException
                                 || UNTYPED_FAILURE.matcher(text).find();
                     case RESOURCE_EXHAUSTED ->
-                        !text.equals(NO_SPACE) && !isRequestTooLarge(status) && !isResponseTooLarge(status);
+                        !isNoSpace(status) && !isRequestTooLarge(status) && !isResponseTooLarge(status);
                     default -> false;
                 };
     }
@@ -118,13 +124,17 @@ public final class Errors {
                             PERMISSION_DENIED,
                             UNAUTHENTICATED,
                             UNIMPLEMENTED -> true;
-                    case RESOURCE_EXHAUSTED -> text(status).equals(NO_SPACE) || isRequestTooLarge(status);
+                    case RESOURCE_EXHAUSTED -> isNoSpace(status) || isRequestTooLarge(status);
                     case UNKNOWN ->
                         isStaleToken(status)
                                 || isRequestTooLarge(status)
                                 || UNTYPED_REFUSAL.matcher(text(status)).matches();
                     default -> false;
                 };
+    }
+
+    private static boolean isNoSpace(Status status) {
+        return NO_SPACE.matcher(text(status)).matches();
     }
 
     private static boolean isRequestTooLarge(Status status) {
@@ -177,14 +187,27 @@ public final class Errors {
         if (isAuthError(status)) {
             return new AuthException(text);
         }
-        if (isTransient(status) || isResponseTooLarge(status)) {
+        if (isTransient(status)) {
             return new UnavailableException(text, status.getCause());
         }
-        return switch (text) {
-            case LEASE_NOT_FOUND -> new LeaseNotFoundException(text);
-            case NO_SPACE -> new NoSpaceException(text);
-            default ->
-                isRefusal(status) ? new InvalidRequestException(text) : new NightjarException(text, status.getCause());
-        };
+        if (isResponseTooLarge(status)) {
+            return responseTooLarge(status, false);
+        }
+        if (isNoSpace(status)) {
+            return new NoSpaceException(text);
+        }
+        if (text.equals(LEASE_NOT_FOUND)) {
+            return new LeaseNotFoundException(text);
+        }
+        return isRefusal(status) ? new InvalidRequestException(text) : new NightjarException(text, status.getCause());
+    }
+
+    /** Only a request that has succeeded has a large response, so a write is known to have been applied. */
+    static ResponseTooLargeException responseTooLarge(Status status, boolean write) {
+        String text = text(status);
+        return new ResponseTooLargeException((write ? "the request was applied, but its result is lost: " : "")
+                + text
+                + (text.contains(ABOVE_CLIENT_LIMIT) ? " (a response may take half of the heap)" : "")
+                + "; read fewer entries at a time, with a scan or a limit, or add memory");
     }
 }

@@ -125,6 +125,9 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout, Obse
     /** Returns the exception of the public API for a failed request. */
     public NightjarException convert(RpcException failure) {
         String text = Errors.text(failure.status());
+        if (Errors.isResponseTooLarge(failure.status())) {
+            return Errors.responseTooLarge(failure.status(), failure.isOutcomeUnknown());
+        }
         if (failure.isOutcomeUnknown()) {
             return new OutcomeUnknownException(text, failure.getCause());
         }

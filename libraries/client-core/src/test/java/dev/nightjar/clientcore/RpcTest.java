@@ -9,7 +9,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.InvalidRequestException;
+import dev.nightjar.NoSpaceException;
 import dev.nightjar.OutcomeUnknownException;
+import dev.nightjar.ResponseTooLargeException;
 import dev.nightjar.UnavailableException;
 import dev.nightjar.proto.etcdserverpb.AuthenticateResponse;
 import dev.nightjar.proto.etcdserverpb.KVGrpc;
@@ -70,6 +72,32 @@ class RpcTest {
     void permanent_error_is_not_retried() {
         member.fail(1, Status.INVALID_ARGUMENT);
         assertThatThrownBy(() -> rpc.call(READ)).isInstanceOf(InvalidRequestException.class);
+    }
+
+    /** A server's limit is 2 GiB, so any other one is that of a proxy which forwards the request. */
+    @Test
+    void message_that_is_too_large_to_send_is_the_request_or_the_response() {
+        String text = "trying to send message larger than max ";
+        member.fail(1, Status.RESOURCE_EXHAUSTED.withDescription(text + "(1600008 vs. 1572864)"));
+        assertThatThrownBy(() -> rpc.call(WRITE)).isInstanceOf(InvalidRequestException.class);
+
+        member.fail(1, Status.RESOURCE_EXHAUSTED.withDescription("grpc: " + text + "(2147483648 vs. 2147483647)"));
+        assertThatThrownBy(() -> rpc.call(WRITE))
+                .isInstanceOf(ResponseTooLargeException.class)
+                .hasMessageContaining("applied");
+    }
+
+    @Test
+    void write_to_a_store_whose_memory_is_full_is_refused_for_good() {
+        member.fail(1, Status.RESOURCE_EXHAUSTED.withDescription("nightjar: not enough memory for the key index"));
+        assertThatThrownBy(() -> rpc.call(WRITE)).isInstanceOf(NoSpaceException.class);
+    }
+
+    @Test
+    void read_is_repeated_if_the_server_is_only_short_of_memory() {
+        member.fail(1, Status.RESOURCE_EXHAUSTED.withDescription("etcdserver: no memory for the response"));
+        var _ = rpc.call(READ);
+        assertThat(member.attempts).hasSize(2);
     }
 
     @Test

@@ -419,8 +419,16 @@ public final class RangeCursor implements ChunkedRead {
 
         private static final long serialVersionUID = 1;
 
-        ReadTooLargeException() {
+        private final boolean permanent;
+
+        ReadTooLargeException(boolean permanent) {
             super("not enough memory to sort the range", null, false, false);
+            this.permanent = permanent;
+        }
+
+        /** Returns whether the sort would fail even if nothing else used memory. */
+        public boolean isPermanent() {
+            return permanent;
         }
     }
 
@@ -598,8 +606,9 @@ public final class RangeCursor implements ChunkedRead {
                 return;
             }
             int capacity = Math.addExact(size, size);
-            if (!tryCharge((long) size * SORT_ENTRY_BYTES)) {
-                throw new ReadTooLargeException();
+            long addedBytes = (long) size * SORT_ENTRY_BYTES;
+            if (!tryCharge(addedBytes)) {
+                throw new ReadTooLargeException(chargedBytes + addedBytes > budget.maxBytes());
             }
             sortKeys = Arrays.copyOf(sortKeys, capacity);
             buffer = Arrays.copyOf(buffer, capacity);

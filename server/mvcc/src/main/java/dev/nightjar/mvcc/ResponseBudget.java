@@ -24,19 +24,22 @@ public final class ResponseBudget {
 
     private final AtomicLong usedBytes;
     private final LongSupplier limitBytes;
+    private final long maxBytes;
 
     /** Creates a budget that belongs to no pool. */
     public ResponseBudget(long limitBytes) {
-        this(new AtomicLong(), () -> limitBytes);
+        this(new AtomicLong(), () -> limitBytes, limitBytes);
     }
 
     /**
      * @param usedBytes the pool's counter
      * @param limitBytes may change at any time
+     * @param maxBytes the most that one read can get, however little else uses memory
      */
-    public ResponseBudget(AtomicLong usedBytes, LongSupplier limitBytes) {
+    public ResponseBudget(AtomicLong usedBytes, LongSupplier limitBytes, long maxBytes) {
         this.usedBytes = usedBytes;
         this.limitBytes = limitBytes;
+        this.maxBytes = maxBytes;
     }
 
     /** Acquires all of the bytes, or none and returns false. */
@@ -54,6 +57,10 @@ public final class ResponseBudget {
 
     public long limitBytes() {
         return limitBytes.getAsLong();
+    }
+
+    long maxBytes() {
+        return maxBytes;
     }
 
     public long usedBytes() {

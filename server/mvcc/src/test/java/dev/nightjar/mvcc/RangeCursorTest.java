@@ -31,6 +31,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -301,7 +302,15 @@ class RangeCursorTest {
             putMany(store, KEYS, "value");
             RangeQuery byVersion = all().withSort(SortTarget.VERSION, SortOrder.ASCEND);
             ResponseBudget small = new ResponseBudget(100_000);
-            assertThatThrownBy(() -> store.cursor(byVersion, small)).isInstanceOf(ReadTooLargeException.class);
+            assertThatThrownBy(() -> store.cursor(byVersion, small))
+                    .isInstanceOfSatisfying(
+                            ReadTooLargeException.class,
+                            e -> assertThat(e.isPermanent()).isTrue());
+            ResponseBudget busy = new ResponseBudget(new AtomicLong(), () -> 100_000, Long.MAX_VALUE);
+            assertThatThrownBy(() -> store.cursor(byVersion, busy))
+                    .isInstanceOfSatisfying(
+                            ReadTooLargeException.class,
+                            e -> assertThat(e.isPermanent()).isFalse());
             assertThat(small.usedBytes()).isZero();
             // A limited sort needs little memory, regardless of the number of keys.
             try (RangeCursor cursor = store.cursor(byVersion.withLimit(100), small)) {

@@ -62,7 +62,7 @@ public final class NodeState {
             CompletableFuture<Throwable> stopped) {
         MemberId self = files.identity().memberId();
         pool = settings.pool();
-        responseBudget = new ResponseBudget(pool.readBytes(), pool::readLimit);
+        responseBudget = new ResponseBudget(pool.readBytes(), pool::readLimit, pool.maxReadBytes());
         MvccStore writer = files.writableStore();
         store = writer;
         compaction = writer::compaction;

@@ -13,6 +13,7 @@ import dev.nightjar.LeaseNotFoundException;
 import dev.nightjar.Member;
 import dev.nightjar.Op;
 import dev.nightjar.Result;
+import dev.nightjar.clientcore.Call;
 import dev.nightjar.clientcore.Errors;
 import dev.nightjar.clientcore.Request;
 import dev.nightjar.clientcore.Request.Kind;
@@ -76,18 +77,25 @@ record Commands(Messages messages, boolean requireLeader) {
     }
 
     private <Q extends Message, R extends Message, T> Command<T> command(
-            String operation, MethodDescriptor<Q, R> method, Kind kind, Q message, Parser<R> parser, Function<R, T> converter) {
+            String operation,
+            MethodDescriptor<Q, R> method,
+            Kind kind,
+            Q message,
+            Parser<R> parser,
+            Function<R, T> converter) {
         boolean local = message instanceof RangeRequest read && read.getSerializable();
         return new Command<>(
                 operation,
-                Request.of(method, message, kind, requireLeader && !local),
+                Request.of(method, message, kind, requireLeader && !local)
+                        .withMaxResponseBytes(Call.MAX_RESPONSE_BYTES),
                 response -> converter.apply(Rpc.parse(parser, response)),
                 null);
     }
 
     Command<Result.Range> range(Op.Range read) {
         return command(
-                read.range().end().isEmpty() ? "get" : "range", KVGrpc.getRangeMethod(),
+                read.range().end().isEmpty() ? "get" : "range",
+                KVGrpc.getRangeMethod(),
                 Kind.IDEMPOTENT,
                 messages.request(read),
                 RangeResponse.parser(),
@@ -96,7 +104,8 @@ record Commands(Messages messages, boolean requireLeader) {
 
     Command<Result.Put> put(Op.Put write) {
         return command(
-                "put", KVGrpc.getPutMethod(),
+                "put",
+                KVGrpc.getPutMethod(),
                 Kind.WRITE,
                 messages.request(write),
                 PutResponse.parser(),
@@ -105,7 +114,8 @@ record Commands(Messages messages, boolean requireLeader) {
 
     Command<Result.Delete> delete(Op.Delete deletion) {
         return command(
-                "delete", KVGrpc.getDeleteRangeMethod(),
+                "delete",
+                KVGrpc.getDeleteRangeMethod(),
                 Kind.WRITE,
                 messages.request(deletion),
                 DeleteRangeResponse.parser(),
@@ -114,7 +124,8 @@ record Commands(Messages messages, boolean requireLeader) {
 
     Command<Result.Txn> txn(Op.Txn transaction) {
         return command(
-                "txn", KVGrpc.getTxnMethod(),
+                "txn",
+                KVGrpc.getTxnMethod(),
                 isReadOnly(transaction) ? Kind.IDEMPOTENT : Kind.WRITE,
                 messages.request(transaction),
                 TxnResponse.parser(),
@@ -130,14 +141,20 @@ record Commands(Messages messages, boolean requireLeader) {
     Command<CompactionResponse> compact(long revision) {
         var request = CompactionRequest.newBuilder().setRevision(revision).build();
         return command(
-                "compact", KVGrpc.getCompactMethod(), Kind.WRITE, request, CompactionResponse.parser(), Function.identity());
+                "compact",
+                KVGrpc.getCompactMethod(),
+                Kind.WRITE,
+                request,
+                CompactionResponse.parser(),
+                Function.identity());
     }
 
     Command<Long> revisionAt(Instant time) {
         long millis = TimeUnit.MILLISECONDS.convert(Duration.between(Instant.EPOCH, time)); // saturates
         var request = FindRevisionRequest.newBuilder().setTimeMs(millis).build();
         return command(
-                        "revisionAt", HistoryGrpc.getFindRevisionMethod(),
+                        "revisionAt",
+                        HistoryGrpc.getFindRevisionMethod(),
                         Kind.IDEMPOTENT,
                         request,
                         FindRevisionResponse.parser(),
@@ -168,7 +185,8 @@ record Commands(Messages messages, boolean requireLeader) {
         long seconds = Math.max(ttl.getSeconds(), ttl.getSeconds() + Integer.signum(ttl.getNano())); // may overflow
         var request = LeaseGrantRequest.newBuilder().setTTL(seconds).build();
         return command(
-                "grantLease", LeaseGrpc.getLeaseGrantMethod(),
+                "grantLease",
+                LeaseGrpc.getLeaseGrantMethod(),
                 Kind.WRITE,
                 request,
                 LeaseGrantResponse.parser(),
@@ -178,7 +196,8 @@ record Commands(Messages messages, boolean requireLeader) {
     Command<Lease> renewLease(long id) {
         var request = LeaseKeepAliveRequest.newBuilder().setID(id).build();
         return command(
-                "renewLease", LeaseGrpc.getLeaseKeepAliveMethod(),
+                "renewLease",
+                LeaseGrpc.getLeaseKeepAliveMethod(),
                 Kind.KEEP_ALIVE,
                 request,
                 LeaseKeepAliveResponse.parser(),
@@ -195,7 +214,8 @@ record Commands(Messages messages, boolean requireLeader) {
     Command<LeaseRevokeResponse> revokeLease(long id) {
         var request = LeaseRevokeRequest.newBuilder().setID(id).build();
         return command(
-                "revokeLease", LeaseGrpc.getLeaseRevokeMethod(),
+                "revokeLease",
+                LeaseGrpc.getLeaseRevokeMethod(),
                 Kind.WRITE,
                 request,
                 LeaseRevokeResponse.parser(),
@@ -206,7 +226,8 @@ record Commands(Messages messages, boolean requireLeader) {
         var request =
                 LeaseTimeToLiveRequest.newBuilder().setID(id).setKeys(true).build();
         return command(
-                "lease", LeaseGrpc.getLeaseTimeToLiveMethod(),
+                "lease",
+                LeaseGrpc.getLeaseTimeToLiveMethod(),
                 Kind.IDEMPOTENT,
                 request,
                 LeaseTimeToLiveResponse.parser(),
@@ -221,7 +242,8 @@ record Commands(Messages messages, boolean requireLeader) {
 
     Command<List<Long>> leaseIds() {
         return command(
-                "leaseIds", LeaseGrpc.getLeaseLeasesMethod(),
+                "leaseIds",
+                LeaseGrpc.getLeaseLeasesMethod(),
                 Kind.IDEMPOTENT,
                 LeaseLeasesRequest.getDefaultInstance(),
                 LeaseLeasesResponse.parser(),
@@ -233,7 +255,8 @@ record Commands(Messages messages, boolean requireLeader) {
     Command<List<Member>> members() {
         var request = MemberListRequest.newBuilder().setLinearizable(true).build();
         return command(
-                "members", ClusterGrpc.getMemberListMethod(),
+                "members",
+                ClusterGrpc.getMemberListMethod(),
                 Kind.IDEMPOTENT,
                 request,
                 MemberListResponse.parser(),

@@ -10,6 +10,7 @@ import dev.nightjar.Op;
 import dev.nightjar.Result;
 import dev.nightjar.Scan;
 import dev.nightjar.StoreObserver.Observation;
+import dev.nightjar.clientcore.Call;
 import dev.nightjar.clientcore.Errors;
 import dev.nightjar.clientcore.PageRange;
 import dev.nightjar.clientcore.Request;
@@ -84,16 +85,18 @@ final class Page implements Scan {
         }
     }
 
-    private static Page request(Rpc rpc, Messages messages, Op.Range read, PageRange keys, Map<String, String> traceContext) {
+    private static Page request(
+            Rpc rpc, Messages messages, Op.Range read, PageRange keys, Map<String, String> traceContext) {
         boolean requireLeader = rpc.router().failsOver() && !read.serializable();
-        Request request = Request.of(KVGrpc.getRangeMethod(), messages.request(read), Request.Kind.PAGE, requireLeader).withTraceContext(traceContext);
+        Request request = Request.of(KVGrpc.getRangeMethod(), messages.request(read), Request.Kind.PAGE, requireLeader)
+                .withTraceContext(traceContext);
         try {
             return new Page(
                     rpc,
                     messages,
                     read,
                     keys,
-                    rpc.await(read.limit() > 1 ? request.withMaxResponseBytes(MAX_BYTES) : request)
+                    rpc.await(request.withMaxResponseBytes(read.limit() > 1 ? MAX_BYTES : Call.MAX_RESPONSE_BYTES))
                             .message());
         } catch (RpcException e) {
             if (read.serializable() && Errors.FUTURE_REVISION.equals(e.getMessage())) {
@@ -103,7 +106,8 @@ final class Page implements Scan {
                         messages,
                         new Op.Range(
                                 read.range(), read.revision(), read.limit(), read.sort(), false, read.content(), false),
-                        keys, traceContext);
+                        keys,
+                        traceContext);
             }
             if (read.limit() == 1 || !Errors.isResponseTooLarge(e.status())) {
                 throw rpc.convert(e);

@@ -84,7 +84,13 @@ public final class RpcStore implements Store {
     @Override
     public RpcStore withObserver(StoreObserver observer) {
         return new RpcStore(
-                new Rpc(rpc.router(), rpc.threads(), rpc.timeout(), rpc.observers().with(observer)), messages, limits);
+                new Rpc(
+                        rpc.router(),
+                        rpc.threads(),
+                        rpc.timeout(),
+                        rpc.observers().with(observer)),
+                messages,
+                limits);
     }
 
     @CanIgnoreReturnValue
@@ -102,7 +108,9 @@ public final class RpcStore implements Store {
 
     private <T> T await(Command<T> command, Map<String, String> traceContext) {
         try {
-            return command.decoder().apply(rpc.await(command.request().withTraceContext(traceContext)).message());
+            return command.decoder()
+                    .apply(rpc.await(command.request().withTraceContext(traceContext))
+                            .message());
         } catch (RpcException e) {
             throw convert(command, e);
         }
@@ -252,7 +260,8 @@ public final class RpcStore implements Store {
         }
 
         private <T> CompletableFuture<T> submit(Command<T> command, Semaphore freeBytes) {
-            int bytes = Math.max(MIN_REQUEST_BYTES, command.request().message().length);
+            // A request above the limit is sent alone, so that the server decides whether it is too large.
+            int bytes = Math.min(Math.max(MIN_REQUEST_BYTES, command.request().message().length), MAX_ASYNC_BYTES);
             Observers.Context context = rpc.observers().captureContext();
             Observation observation = rpc.observers().start(command.operation());
             if (!freeBytes.tryAcquire(bytes)) {
@@ -260,7 +269,8 @@ public final class RpcStore implements Store {
                 observation.end(rejection);
                 return CompletableFuture.failedFuture(rejection);
             }
-            CompletableFuture<Rpc.Response> call = rpc.start(command.request().withTraceContext(observation.traceContext()));
+            CompletableFuture<Rpc.Response> call =
+                    rpc.start(command.request().withTraceContext(observation.traceContext()));
             CompletableFuture<T> result = new CompletableFuture<>();
             var unusedCompletion = call.whenCompleteAsync(
                     (response, error) -> {
@@ -286,7 +296,9 @@ public final class RpcStore implements Store {
             if (error == null) {
                 return command.decoder().apply(Objects.requireNonNull(response).message());
             }
-            throw error instanceof CancellationException cancelled ? cancelled : convert(command, RpcException.of(error));
+            throw error instanceof CancellationException cancelled
+                    ? cancelled
+                    : convert(command, RpcException.of(error));
         }
 
         private CompletableFuture<@Nullable Void> withoutResult(CompletableFuture<?> call) {

@@ -207,7 +207,7 @@ final class WatchSource implements Source<WatchBatch> {
                 : incomplete.size();
         incompleteBytes = (count > 0 ? 0 : incompleteBytes) + bytes;
         if (count == 0 && rpc.router().failsOver() && incompleteBytes > Call.MAX_WATCH_BYTES) {
-            throw tooLarge();
+            throw tooLarge("more than " + Call.MAX_WATCH_BYTES + " bytes");
         }
         List<Event> complete = List.copyOf(incomplete.subList(0, count));
         incomplete.subList(0, count).clear();
@@ -223,10 +223,10 @@ final class WatchSource implements Source<WatchBatch> {
     }
 
     /** The remedy is the same as after a compaction. */
-    private CompactedException tooLarge() {
+    private CompactedException tooLarge(String reason) {
         return new CompactedException(
-                "the events from revision " + nextRevision + " on arrive as more than " + Call.MAX_WATCH_BYTES
-                        + " bytes at once, which is too much for the heap; read the keys again",
+                "the events from revision " + nextRevision + " on arrive at once, and are too much for the heap ("
+                        + reason + "); read the keys again",
                 0);
     }
 
@@ -234,7 +234,7 @@ final class WatchSource implements Source<WatchBatch> {
     private void onEnd(Status status) {
         if (Errors.isResponseTooLarge(status)) {
             if (fragmented || !resumes) {
-                throw tooLarge();
+                throw tooLarge(Errors.text(status));
             }
             fragmented = true;
         } else if (!resumes || !(Errors.isTransient(status) || Errors.isAuthError(status))) {

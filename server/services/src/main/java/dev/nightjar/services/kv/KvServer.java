@@ -383,7 +383,7 @@ public final class KvServer implements MethodRegistry.Service {
         } catch (FutureRevisionException e) {
             failure = Statuses.status(ApiError.FUTURE_REVISION);
         } catch (ReadTooLargeException e) {
-            failure = LargeResponseSender.NO_MEMORY;
+            failure = LargeResponseSender.statusOf(e);
         }
         recordRange(call, false, startNanos);
         return new ReadResult.Failed(failure);

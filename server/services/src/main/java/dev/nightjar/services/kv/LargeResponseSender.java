@@ -37,8 +37,12 @@ final class LargeResponseSender {
     /** The limit of gRPC. */
     static final long MAX_MESSAGE_BYTES = Integer.MAX_VALUE;
 
-    static final Status NO_MEMORY = Status.RESOURCE_EXHAUSTED.withDescription(
+    private static final Status NO_MEMORY = Status.RESOURCE_EXHAUSTED.withDescription(
             "etcdserver: no memory for the response, because other clients have not read their responses yet");
+
+    /** The Java client does not retry an error with the words "does not fit into". */
+    private static final Status SORT_TOO_LARGE = Status.RESOURCE_EXHAUSTED.withDescription(
+            "nightjar: sorting the range does not fit into the member's memory");
 
     /** Ten seconds of retries, in which other responses complete unless their clients have stalled. */
     private static final int MAX_MEMORY_RETRIES = 500;
@@ -58,6 +62,10 @@ final class LargeResponseSender {
     static Status tooLarge(long bytes) {
         return Status.RESOURCE_EXHAUSTED.withDescription(
                 "grpc: trying to send message larger than max (" + bytes + " vs. " + MAX_MESSAGE_BYTES + ")");
+    }
+
+    static Status statusOf(ReadTooLargeException failure) {
+        return failure.isPermanent() ? SORT_TOO_LARGE : NO_MEMORY;
     }
 
     /** Runs on a reader thread. Takes ownership of {@code body}. */
@@ -102,7 +110,11 @@ final class LargeResponseSender {
             ChunkedRead body = result.response().measure(budget);
             return prepare(call.raw(), encoder.envelope(result.revision(), body), body);
         } catch (ReadTooLargeException e) {
-            return new ReadResult.TooLarge(0);
+            if (!e.isPermanent()) {
+                return new ReadResult.TooLarge(0);
+            }
+            result.discard();
+            return new ReadResult.Failed(SORT_TOO_LARGE);
         } catch (RuntimeException | Error e) {
             result.discard();
             throw e;

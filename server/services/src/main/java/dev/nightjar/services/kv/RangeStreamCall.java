@@ -148,7 +148,7 @@ final class RangeStreamCall extends ServerStreamCall<RangeRequest> implements Ch
         switch (cause) {
             case RevisionCompactedException _ -> fail(ApiError.COMPACTED);
             case FutureRevisionException _ -> fail(ApiError.FUTURE_REVISION);
-            case ReadTooLargeException _ -> finish(LargeResponseSender.NO_MEMORY);
+            case ReadTooLargeException e -> finish(LargeResponseSender.statusOf(e));
             default -> {
                 LOG.atError().setCause(cause).log("range stream failed");
                 finish(Statuses.status(

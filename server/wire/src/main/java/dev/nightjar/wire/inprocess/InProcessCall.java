@@ -224,9 +224,10 @@ final class InProcessCall implements RawCall, CallAccount.Owner, RequestReservat
     private @Nullable ByteBuf allocate(ByteBuf bytes) {
         long length = bytes.getUnsignedInt(bytes.readerIndex() + 1);
         bytes.skipBytes(MessageDeframer.PREFIX_BYTES);
-        if (length > Math.min(maxResponseBytes, Integer.MAX_VALUE - 8)) {
+        long limit = Math.min(maxResponseBytes, Integer.MAX_VALUE - 8);
+        if (length > limit) {
             fail(Status.RESOURCE_EXHAUSTED.withDescription("a response of " + length
-                    + " bytes does not fit into the limit for one response, which is a sixth of the memory budget"));
+                    + " bytes does not fit into the limit of " + limit + ", which is a sixth of the memory budget"));
             return null;
         }
         return Unpooled.wrappedBuffer(new byte[(int) length]).clear();

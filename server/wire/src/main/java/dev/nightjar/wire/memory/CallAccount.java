@@ -140,7 +140,7 @@ public final class CallAccount extends Reservation {
         if (held.amount > 0) {
             return true;
         }
-        long charged = Math.min(bytes, pool.limit(Resource.HEAP) / 4); // a larger sort has to get by with what is free
+        long charged = Math.min(bytes, pool.maxCursorBytes()); // a larger sort has to get by with what is free
         Priority priority = bytes > SMALL_BYTES ? Priority.LARGE : Priority.SMALL;
         if (charged > pool.available(account, Resource.HEAP, Use.CURSORS, priority)) {
             if (!pool.isAlone(Resource.HEAP, Use.CURSORS)) {

@@ -241,6 +241,16 @@ public final class ResourcePool {
         return used(Resource.HEAP, Use.CURSORS) + Math.max(0, free(Resource.HEAP) + unreservedReadBytes()) / 2;
     }
 
+    /** Returns the most that one call can reserve for its cursor. */
+    long maxCursorBytes() {
+        return limit(Resource.HEAP) / 4;
+    }
+
+    /** Returns the {@link #readLimit} of a call that has the pool to itself. */
+    public long maxReadBytes() {
+        return maxCursorBytes() + (limit(Resource.HEAP) - maxCursorBytes()) / 2;
+    }
+
     private long unreservedReadBytes() {
         return Math.max(0, readBytes.get() - used.get(counter(Resource.HEAP, Use.CURSORS)));
     }

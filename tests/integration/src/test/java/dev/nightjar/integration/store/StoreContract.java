@@ -246,7 +246,7 @@ abstract class StoreContract {
         if (server.kind().deployment().hasNginx()) {
             assertInvalid(() -> store.put("a", "x".repeat(1_100_000)), "HTTP status code 413 from a proxy");
         } else if (server.kind().deployment().hasGrpcProxy()) {
-            assertThatThrownBy(() -> store.put("a", "x".repeat(1_600_000))).hasMessageContaining("larger than max");
+            assertInvalid(() -> store.put("a", "x".repeat(1_600_000)), "larger than max");
         } else {
             assertInvalid(() -> store.put("a", "x".repeat(1_600_000)), "etcdserver: request is too large");
             assertInvalid(() -> store.put("a", "x".repeat(3 << 20)), "large");
