@@ -319,7 +319,9 @@
         <version>3.5.0</version>
         <executions>
           <execution>
+            <!-- Early, because bundled-sources overwrites this jar. -->
             <id>sources</id>
+            <phase>prepare-package</phase>
             <goals>
               <goal>jar-no-fork</goal>
             </goals>

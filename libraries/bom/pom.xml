@@ -102,7 +102,7 @@
           <updatePomFile>true</updatePomFile>
           <pomElements>
             <!-- Only the entries above, and none that the parents manage. -->
-            <dependencyManagement>interpolate</dependencyManagement>
+            <dependencyManagement>keep</dependencyManagement>
             <dependencies>remove</dependencies>
           </pomElements>
         </configuration>

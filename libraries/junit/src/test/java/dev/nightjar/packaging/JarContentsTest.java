@@ -235,11 +235,11 @@ class JarContentsTest {
         }
 
         assertThat(elements(bom, "artifactId")).hasSameElementsAs(expected);
-        assertThat(elements(bom, "version")).containsOnly(Version.NIGHTJAR);
+        assertThat(elements(bom, "version")).containsOnly(Version.NIGHTJAR, "${project.version}");
         assertThat(elements(bom, "classifier")).anyMatch(name -> runtime.endsWith("-" + name + ".jar"));
         assertThat(bom)
                 .contains("<dependencyManagement>", "<license>", "<developer>")
-                .doesNotContain("<parent>", "${");
+                .doesNotContain("<parent>");
     }
 
     private static List<String> elements(String pom, String name) {
