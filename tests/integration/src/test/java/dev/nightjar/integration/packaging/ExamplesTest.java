@@ -71,6 +71,7 @@ class ExamplesTest {
             install(module);
         }
         install("runtime");
+        install("bom");
         StringBuilder modules = new StringBuilder();
         for (String example : examples()) {
             copy(ROOT.resolve("examples").resolve(example), copies.resolve(example));
@@ -112,8 +113,10 @@ class ExamplesTest {
         String version = PublishedArtifacts.version();
         Path directory = Files.createDirectories(REPOSITORY.resolve("dev/nightjar/nightjar-" + module + "/" + version));
         String name = "nightjar-" + module + "-" + version;
-        Path jar = module.equals("runtime") ? PublishedArtifacts.runtimeJar() : PublishedArtifacts.jar(module);
-        Files.copy(jar, directory.resolve(jar.getFileName()), StandardCopyOption.REPLACE_EXISTING);
+        if (!module.equals("bom")) {
+            Path jar = module.equals("runtime") ? PublishedArtifacts.runtimeJar() : PublishedArtifacts.jar(module);
+            Files.copy(jar, directory.resolve(jar.getFileName()), StandardCopyOption.REPLACE_EXISTING);
+        }
         Files.copy(
                 PublishedArtifacts.pom(module), directory.resolve(name + ".pom"), StandardCopyOption.REPLACE_EXISTING);
     }
