@@ -63,6 +63,21 @@ public interface Nightjar extends AutoCloseable {
     Optional<String> unavailableReason();
 
     /**
+     * Returns how many failures the cluster tolerates, and whether its membership equals the list in
+     * {@link Builder#members}. Does not block; the result may be three seconds old.
+     *
+     * @return empty unless a member of such a list runs in this JVM and has queried the others
+     */
+    Optional<ClusterHealth> clusterHealth();
+
+    /**
+     * Returns the metrics whose names start with {@code etcd_} or {@code nightjar_}. May block briefly.
+     *
+     * @return an empty list while no member runs in this JVM
+     */
+    List<Metric> metrics();
+
+    /**
      * Returns the id of this member, as in {@link Member#id}.
      *
      * @throws UnavailableException with {@link Builder#members}, while no member runs in this JVM
@@ -80,6 +95,12 @@ public interface Nightjar extends AutoCloseable {
      * no credentials, so with authentication enabled use an etcd client instead.
      */
     List<Member> members();
+
+    /**
+     * Like {@link #members}, with the state of each member. A running member responds even without a quorum, and then
+     * may have an outdated list. Waits up to two seconds for the other members.
+     */
+    List<MemberStatus> memberStatuses();
 
     /**
      * Adds a voting member. Start it next with {@link Builder#join}: it counts towards the quorum from now on. If this
@@ -103,6 +124,19 @@ public interface Nightjar extends AutoCloseable {
      *     five seconds
      */
     void removeMember(String id);
+
+    /**
+     * Saves all data in the format of {@code etcdctl snapshot save}. The file is replaced only once the snapshot is
+     * complete, verified and synced, and only its owner can read it. Blocks, and sends no credentials.
+     *
+     * <p>The snapshot has all acknowledged writes, unless {@link #unavailableReason} is present. It then has what this
+     * member has applied.
+     *
+     * @param file in an existing directory
+     * @throws UnavailableException if no member responds, or the transfer makes no progress for the request timeout
+     * @throws java.io.UncheckedIOException if the file cannot be written
+     */
+    void saveSnapshot(Path file);
 
     /**
      * Returns a stage that completes when the server has stopped: normally after {@link #close}, or exceptionally with
@@ -160,6 +194,9 @@ public interface Nightjar extends AutoCloseable {
          * <ul>
          *   <li>An instance runs the member whose entry has its host name or one of its addresses; see also
          *       {@link #self}. An instance that is not listed, or whose member is removed, is a client of the others.
+         *   <li>Once all running members have the same list, it becomes the membership: members that are not listed
+         *       are removed, and a member whose directory has moved to a new address keeps its place. See
+         *       {@link Nightjar#clusterHealth}.
          *   <li>{@link #start} does not wait for a quorum. Requests to the store wait for one, up to the
          *       {@link #requestTimeout}.
          *   <li>A member that starts with an empty directory replaces its old entry in the cluster and joins again. A

@@ -8,8 +8,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.nightjar.state.snapshot.SnapshotFile;
 import java.io.File;
 import java.io.IOException;
+import java.lang.foreign.MemorySegment;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;
@@ -78,6 +80,26 @@ class NightjarTest {
         assertThatThrownBy(() -> first.store().get("a"))
                 .isInstanceOf(UnavailableException.class)
                 .hasMessage("etcdserver: server stopped");
+    }
+
+    @Test
+    void a_snapshot_is_complete_or_leaves_the_previous_file(@TempDir Path snapshots) throws IOException {
+        Path file = snapshots.resolve("snapshot.db");
+        Nightjar server = Nightjar.builder().start();
+        try (server) {
+            server.saveSnapshot(file);
+            for (int i = 0; i < 3; i++) { // more than the in-process channel buffers
+                server.store().put("key-" + i, "x".repeat(1 << 20));
+            }
+            server.saveSnapshot(file);
+        }
+
+        assertThatThrownBy(() -> server.saveSnapshot(file)).isInstanceOf(UnavailableException.class);
+        assertThat(snapshots.toFile().list()).containsExactly("snapshot.db");
+        assertThat(SnapshotFile.verifyChecksum(MemorySegment.ofArray(Files.readAllBytes(file)))
+                        .byteSize())
+                .isGreaterThan(3 << 20);
+        assertThat(server.metrics()).isEmpty();
     }
 
     @Test

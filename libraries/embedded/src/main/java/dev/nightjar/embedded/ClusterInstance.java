@@ -4,7 +4,10 @@
  */
 package dev.nightjar.embedded;
 
+import dev.nightjar.ClusterHealth;
 import dev.nightjar.Member;
+import dev.nightjar.MemberStatus;
+import dev.nightjar.Metric;
 import dev.nightjar.Nightjar;
 import dev.nightjar.Store;
 import dev.nightjar.UnavailableException;
@@ -102,6 +105,16 @@ final class ClusterInstance implements Nightjar {
     }
 
     @Override
+    public Optional<ClusterHealth> clusterHealth() {
+        return member().flatMap(Nightjar::clusterHealth);
+    }
+
+    @Override
+    public List<Metric> metrics() {
+        return member().map(Nightjar::metrics).orElse(List.of());
+    }
+
+    @Override
     public String memberId() {
         return requireMember().memberId();
     }
@@ -116,6 +129,11 @@ final class ClusterInstance implements Nightjar {
         return store.members();
     }
 
+    @Override
+    public List<MemberStatus> memberStatuses() {
+        return AdminCalls.memberStatuses(rpc);
+    }
+
     /** Adds a learner, because a listed member joins only a cluster that has a quorum without it. */
     @Override
     public List<Member> addMember(URI peerUrl) {
@@ -127,7 +145,12 @@ final class ClusterInstance implements Nightjar {
 
     @Override
     public void removeMember(String id) {
-        EmbeddedServer.removeMember(rpc, id);
+        AdminCalls.removeMember(rpc, id);
+    }
+
+    @Override
+    public void saveSnapshot(Path file) {
+        SnapshotSaver.save(this, rpc, file);
     }
 
     @Override

@@ -4,8 +4,11 @@
  */
 package dev.nightjar.embedded;
 
+import dev.nightjar.ClusterHealth;
 import dev.nightjar.InvalidRequestException;
 import dev.nightjar.Member;
+import dev.nightjar.MemberStatus;
+import dev.nightjar.Metric;
 import dev.nightjar.Nightjar;
 import dev.nightjar.NightjarException;
 import dev.nightjar.StartException;
@@ -23,11 +26,11 @@ import dev.nightjar.config.ServerUrl;
 import dev.nightjar.fs.FileSystem;
 import dev.nightjar.member.NightjarServer;
 import dev.nightjar.member.StartupException;
+import dev.nightjar.member.bootstrap.ManagedMembership;
 import dev.nightjar.node.datadir.DirectoryMovedException;
 import dev.nightjar.node.datadir.MemberRemovedException;
 import dev.nightjar.proto.etcdserverpb.ClusterGrpc;
 import dev.nightjar.proto.etcdserverpb.MemberAddRequest;
-import dev.nightjar.proto.etcdserverpb.MemberRemoveRequest;
 import dev.nightjar.proto.etcdserverpb.MemberUpdateRequest;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -48,6 +51,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -90,7 +94,9 @@ public final class EmbeddedServer implements Nightjar {
                 Duration startTimeout,
                 Duration requestTimeout) {
             return withMemoryFiles(
-                    flags, pemFlags, all -> EmbeddedServer.start(all, startTimeout, requestTimeout, reason -> {}));
+                    flags,
+                    pemFlags,
+                    all -> EmbeddedServer.start(all, startTimeout, requestTimeout, reason -> {}, null));
         }
 
         @Override
@@ -132,9 +138,13 @@ public final class EmbeddedServer implements Nightjar {
         }
     }
 
-    /** @param onWait receives the reason each time that the startup has to wait for other members */
+    /** See {@link NightjarServer#start(ServerConfig, Duration, Consumer, ManagedMembership)}. */
     static EmbeddedServer start(
-            Map<String, String> flags, Duration startTimeout, Duration requestTimeout, Consumer<String> onWait) {
+            Map<String, String> flags,
+            Duration startTimeout,
+            Duration requestTimeout,
+            Consumer<String> onWait,
+            @Nullable ManagedMembership managed) {
         Path temporary = null;
         try {
             Map<String, String> all = new HashMap<>(flags);
@@ -145,7 +155,7 @@ public final class EmbeddedServer implements Nightjar {
                 all.putIfAbsent("bump-revision", "clock"); // fencing tokens must rise even if the directory is lost
             }
             ServerConfig config = Defaults.apply(all);
-            NightjarServer server = NightjarServer.start(config, startTimeout, onWait);
+            NightjarServer server = NightjarServer.start(config, startTimeout, onWait, managed);
             EmbeddedServer embedded;
             try {
                 embedded = new EmbeddedServer(server, config, temporary != null, requestTimeout);
@@ -203,6 +213,32 @@ public final class EmbeddedServer implements Nightjar {
     }
 
     @Override
+    public Optional<ClusterHealth> clusterHealth() {
+        return Optional.ofNullable(server.memberListStatus())
+                .map(status -> new ClusterHealth(
+                        status.voters(),
+                        status.availableVoters(),
+                        Optional.of(status.pendingChange()).filter(reason -> !reason.isEmpty())));
+    }
+
+    /** The other families describe the JVM, which the application monitors, or are a thousand series of gRPC. */
+    @Override
+    public List<Metric> metrics() {
+        if (closedByHost || server.failure() != null) {
+            return List.of();
+        }
+        return server.metrics().samples(name -> name.startsWith("etcd_") || name.startsWith("nightjar_")).stream()
+                .map(sample -> new Metric(
+                        sample.name(),
+                        sample.help(),
+                        Metric.Type.valueOf(sample.type().name()),
+                        sample.labels(),
+                        sample.value(),
+                        sample.count()))
+                .toList();
+    }
+
+    @Override
     public List<URI> endpoints() {
         return uris(server.clientUrls());
     }
@@ -252,6 +288,11 @@ public final class EmbeddedServer implements Nightjar {
     }
 
     @Override
+    public List<MemberStatus> memberStatuses() {
+        return AdminCalls.memberStatuses(rpc);
+    }
+
+    @Override
     public List<Member> addMember(URI peerUrl) {
         if (server.peerUrls().isEmpty()) {
             throw new InvalidRequestException("this member has no peer port; start it with Builder.peerUrls");
@@ -279,19 +320,12 @@ public final class EmbeddedServer implements Nightjar {
 
     @Override
     public void removeMember(String id) {
-        removeMember(rpc, id);
+        AdminCalls.removeMember(rpc, id);
     }
 
-    static void removeMember(Rpc rpc, String id) {
-        long number;
-        try {
-            number = Long.parseUnsignedLong(id, 16);
-        } catch (NumberFormatException e) {
-            throw new InvalidRequestException("not a hexadecimal member id: " + id);
-        }
-        rpc.call(
-                ClusterGrpc.getMemberRemoveMethod(),
-                MemberRemoveRequest.newBuilder().setID(number).build());
+    @Override
+    public void saveSnapshot(Path file) {
+        SnapshotSaver.save(this, rpc, file);
     }
 
     @Override

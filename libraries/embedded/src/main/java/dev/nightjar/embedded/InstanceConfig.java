@@ -15,8 +15,8 @@ import dev.nightjar.config.ServerUrl;
 import dev.nightjar.embedded.MemberList.Entry;
 import dev.nightjar.fs.FileSystem;
 import dev.nightjar.fs.OwnerOnlyFiles;
+import dev.nightjar.member.bootstrap.ManagedMembership;
 import dev.nightjar.node.datadir.Identity;
-import dev.nightjar.proto.etcdserverpb.Member;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
@@ -40,7 +40,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A member with data ignores {@code --initial-cluster}. If the directory of a single member were started with a list
  * of members, that member would thus remain a separate cluster. To prevent this, the directory records its peer URL,
- * and a start with any other URL is refused.
+ * and only a change of the address is accepted.
  *
  * @param self the address of this instance, or an empty string to detect it
  * @param flags the user's flags, which override the defaults
@@ -59,6 +59,8 @@ record InstanceConfig(
 
     /** Recorded instead of a peer URL. */
     private static final String SINGLE = "a single member";
+
+    private static final String KEEP_DIRECTORY = "Keep the directory, which may hold the only copy of its data";
 
     private static final long MEMORY_BUDGET_BYTES = 64 << 20;
     private static final Duration FAILOVER_TIMEOUT = Duration.ofSeconds(2);
@@ -123,29 +125,39 @@ record InstanceConfig(
     }
 
     /**
-     * Returns the entry of this instance, or null if it is not listed. May block on DNS.
+     * Returns the entry of this instance, or null if it runs no member. A member that the list omits keeps its entry until
+     * the cluster has removed it, because its vote may be needed for that. May block on DNS.
      *
-     * @throws StartException if several entries match this instance, or the directory has the data of a member that is
-     *     not listed
+     * @throws StartException if several entries match this instance, or the directory has the data of another member
      */
     @Nullable
     Entry findOwnEntry() throws IOException {
         Optional<String> recorded = recordedUrl();
         Optional<Entry> found = self.isEmpty()
                 ? members.find(hostName(), isLocal)
-                        .or(() -> members.entries().stream()
-                                .filter(entry -> recorded.equals(Optional.of(peerUrl(entry))))
-                                .findFirst())
-                : Optional.of(Entry.parse(self)).filter(members.entries()::contains);
-        if (found.isEmpty() && Identity.existsIn(directory())) {
-            throw new StartException(
-                    directory() + " has the data of " + recorded.orElse("a member")
-                            + ", but this instance is not one of " + members.entries()
-                            + ". Correct the list. To run as a client instead, first remove the member from the"
-                            + " cluster, and then move the directory aside",
-                    null);
+                : Optional.of(Entry.parse(self)).filter(this::isListed);
+        if (found.isPresent() || !Identity.existsIn(directory())) {
+            return found.orElse(null);
         }
-        return found.orElse(null);
+        return recorded.flatMap(this::toEntry)
+                .filter(entry -> self.isEmpty() || entry.equals(Entry.parse(self)))
+                .orElseThrow(() -> new StartException(
+                        directory() + " has the data of " + recorded.orElse("a member")
+                                + ", but this instance is not one of " + members.entries()
+                                + ". Restore the previous settings, or correct the list. " + KEEP_DIRECTORY,
+                        null));
+    }
+
+    boolean isListed(Entry entry) {
+        return members.entries().contains(entry);
+    }
+
+    /** Returns an empty optional for a single member, and for a URL with the other TLS setting. */
+    private Optional<Entry> toEntry(String recordedUrl) {
+        String scheme = hasTls() ? "https://" : "http://";
+        return recordedUrl.startsWith(scheme)
+                ? Optional.of(Entry.parse(recordedUrl.substring(scheme.length())))
+                : Optional.empty();
     }
 
     private static String hostName() {
@@ -184,22 +196,42 @@ record InstanceConfig(
     }
 
     /**
-     * Records which member uses the directory.
+     * Checks that the member may use the directory, and records it in a new one. The directory may come from an address
+     * that the list no longer has, as when a host was renamed.
      *
-     * @param own null for a single member
+     * @param own null for a single member, in which case the result is null
      * @throws StartException if the directory has the data of another member
      */
-    void claimDirectory(@Nullable Entry own) throws IOException {
-        Optional<String> recorded = recordedUrl();
-        if (recorded.isEmpty()) {
+    @Nullable
+    ManagedMembership claimDirectory(@Nullable Entry own) throws IOException {
+        String recorded = recordedUrl().orElse(null);
+        if (recorded == null) {
+            recordOwner(own);
+        }
+        String previous = Objects.requireNonNullElse(recorded, peerUrl(own));
+        if (own != null && toEntry(previous).filter(entry -> !isListed(entry)).isPresent()) {
+            try {
+                return new ManagedMembership(List.of(ServerUrl.parse(previous)));
+            } catch (ConfigException e) {
+                throw new StartException("invalid URL in " + urlFile() + ": " + e.getMessage(), e);
+            }
+        } else if (previous.equals(peerUrl(own))) {
+            return own == null ? null : new ManagedMembership(List.of());
+        }
+        throw new StartException(
+                directory() + " has the data of " + previous + ", but this instance is configured as " + peerUrl(own)
+                        + ". Restore the previous settings, or give each member its own directory back. "
+                        + KEEP_DIRECTORY
+                        + ". If you have changed the peer URL with 'member update' or a restore, delete "
+                        + urlFile(),
+                null);
+    }
+
+    /** @param own null for a single member */
+    void recordOwner(@Nullable Entry own) throws IOException {
+        if (!recordedUrl().equals(Optional.of(peerUrl(own)))) {
             OwnerOnlyFiles.createDirectories(directory().resolve("fixtures"));
             FileSystem.real().writeAtomically(urlFile(), peerUrl(own) + "\n");
-        } else if (!recorded.get().equals(peerUrl(own))) {
-            throw new StartException(
-                    directory() + " has the data of " + recorded.get() + ", but this instance is configured as "
-                            + peerUrl(own) + ". Restore the previous settings, or use an empty directory. If you have"
-                            + " changed the peer URL with 'member update' or a restore, delete " + urlFile(),
-                    null);
         }
     }
 
@@ -217,6 +249,7 @@ record InstanceConfig(
         all.put("name", own.name());
         all.put("initial-cluster", members.initialCluster(hasTls()));
         all.put("initial-cluster-state", "auto");
+        all.put("initial-advertise-peer-urls", peerUrl(own));
         all.putIfAbsent(LISTEN_PEERS, listen.peer(hasTls()).toString());
         if (all.putIfAbsent(LISTEN_CLIENTS, listen.client(hasTls()).toString()) == null) {
             all.putIfAbsent("advertise-client-urls", own.client(hasTls()).toString());
@@ -225,16 +258,6 @@ record InstanceConfig(
             all.computeIfAbsent(name, unused -> flags.get("peer-" + name));
         }
         return all;
-    }
-
-    /** Returns the peer URLs of the voters that are missing from the list. */
-    List<String> unlistedVoters(List<Member> cluster) {
-        List<String> listed = members.entries().stream().map(this::peerUrl).toList();
-        return cluster.stream()
-                .filter(member -> !isSingle() && !member.getIsLearner())
-                .flatMap(member -> member.getPeerURLsList().stream())
-                .filter(url -> !listed.contains(url))
-                .toList();
     }
 
     /** Throws {@link IllegalArgumentException} if the TLS files are unusable. */

@@ -13,11 +13,12 @@ import dev.nightjar.clientcore.CallbackThreads;
 import dev.nightjar.clientcore.Errors;
 import dev.nightjar.clientcore.remote.FailoverRouter;
 import dev.nightjar.embedded.MemberList.Entry;
+import dev.nightjar.member.bootstrap.ManagedMembership;
+import dev.nightjar.node.datadir.Identity;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
-import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -43,7 +44,7 @@ final class MemberRunner {
     private static final String FORCE_HINT = "In an application, the flag --force-new-cluster is the property"
             + " nightjar.embedded.flags.force-new-cluster=true, or Builder.flag(\"force-new-cluster\", \"true\")";
 
-    /** The first words with which the leader's {@code JoinPolicy} rejects a removed member. */
+    /** The first words with which the leader rejects a removed member. */
     private static final String REMOVED = "this member was removed";
 
     private final InstanceConfig config;
@@ -139,11 +140,14 @@ final class MemberRunner {
 
     /** Runs this instance as a client of the members until its own entry is found in the list. */
     private Entry awaitOwnEntry() throws IOException, InterruptedException {
+        boolean wasRemoved = client != null;
         while (true) {
             try {
                 Entry own = config.findOwnEntry();
                 if (own != null) {
-                    closeClient();
+                    if (!wasRemoved) {
+                        closeClient();
+                    }
                     return own;
                 } else if (client == null) {
                     LOG.info(
@@ -165,8 +169,8 @@ final class MemberRunner {
 
     private void becomeClientAfterRemoval() {
         if (client == null) {
-            LOG.warn("the member was removed, so this instance is a client of the others; to undo that, call addMember"
-                    + " with its peer URL and restart the instance");
+            LOG.warn("the member was removed, so this instance is a client of the others; to undo that, list it on all"
+                    + " instances, and after removeMember also call addMember with its peer URL");
             openClient();
         }
     }
@@ -190,20 +194,21 @@ final class MemberRunner {
     private Throwable runMember(@Nullable Entry own) throws InterruptedException {
         servedNanos = 0;
         try {
-            config.claimDirectory(own);
+            ManagedMembership managed = config.claimDirectory(own);
             try (EmbeddedServer server = EmbeddedServer.start(
                     config.memberFlags(own),
                     ChronoUnit.FOREVER.getDuration(),
                     requestTimeout,
-                    why -> onWait(own, why))) {
-                warnOfUnlistedVoters(server);
+                    why -> onWait(own, why),
+                    managed)) {
+                config.recordOwner(own);
                 long readyNanos = System.nanoTime();
                 reason = "this member is stopping";
                 member = server;
                 closeClient();
                 started.complete(null);
                 try {
-                    server.stopped().toCompletableFuture().get();
+                    awaitStop(server, own);
                     throw new InterruptedException(); // only this thread closes the server
                 } finally {
                     member = null;
@@ -213,9 +218,26 @@ final class MemberRunner {
         } catch (ExecutionException e) {
             Throwable wrapper = Objects.requireNonNullElse(e.getCause(), e);
             return Objects.requireNonNullElse(wrapper.getCause(), wrapper);
+        } catch (StartException e) {
+            // A member that the list omits has moved its data aside after its removal, and cannot start empty.
+            boolean hasLeft = own != null && !config.isListed(own) && !Identity.existsIn(config.directory());
+            return hasLeft ? new EntryChangedException() : e;
         } catch (IOException | RuntimeException | Error e) {
             return e;
         }
+    }
+
+    /** A member that the list seems to omit may be on a renamed host that DNS does not know yet. */
+    private void awaitStop(EmbeddedServer server, @Nullable Entry own) throws ExecutionException, InterruptedException {
+        CompletableFuture<Void> stop = server.stopped().toCompletableFuture();
+        while (own != null && !config.isListed(own) && !stop.isDone()) {
+            try {
+                stop.get(LOOKUP_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+            } catch (TimeoutException stillRunning) {
+                requireSameEntry(own);
+            }
+        }
+        stop.get();
     }
 
     /**
@@ -233,36 +255,35 @@ final class MemberRunner {
                 becomeClientAfterRemoval();
             }
             started.complete(null);
-            try {
-                if (!own.equals(config.findOwnEntry())) {
-                    throw new EntryChangedException();
-                }
-            } catch (IOException e) {
-                throw new UncheckedIOException(e);
-            }
+            requireSameEntry(own);
         }
     }
 
-    /** Abandons the start of a member. */
+    private void requireSameEntry(Entry own) {
+        try {
+            if (!own.equals(config.findOwnEntry())) {
+                throw new EntryChangedException();
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** Abandons a member that runs or starts with an outdated entry. */
     private static final class EntryChangedException extends RuntimeException {
         private static final long serialVersionUID = 1L;
-    }
-
-    private void warnOfUnlistedVoters(EmbeddedServer server) {
-        List<String> unlisted = config.unlistedVoters(server.server().members());
-        if (!unlisted.isEmpty()) {
-            LOG.warn(
-                    "the voters {} are not in the list of members, but count towards the quorum; add"
-                            + " them to the list, or remove them from the cluster",
-                    unlisted);
-        }
     }
 
     /** Returns whether to start the member again. */
     private boolean recover(Throwable failure) throws InterruptedException {
         while (true) {
             try {
-                return !started.completeExceptionally(failure) && carryOut(failure);
+                RestartPolicy.Decision decision = policy.onFailure(failure, Duration.ofNanos(servedNanos));
+                if (decision instanceof RestartPolicy.BecomeClient) {
+                    becomeClientAfterRemoval();
+                    return !threads.awaitClose(LOOKUP_INTERVAL_MILLIS);
+                }
+                return !started.completeExceptionally(failure) && carryOut(decision, failure);
             } catch (OutOfMemoryError e) {
                 if (!Heap.awaitSpaceAfter(e) || threads.isClosed()) {
                     throw e;
@@ -271,8 +292,7 @@ final class MemberRunner {
         }
     }
 
-    private boolean carryOut(Throwable failure) throws InterruptedException {
-        RestartPolicy.Decision decision = policy.onFailure(failure, Duration.ofNanos(servedNanos));
+    private boolean carryOut(RestartPolicy.Decision decision, Throwable failure) throws InterruptedException {
         if (decision instanceof RestartPolicy.Restart restart) {
             reason = "this member is starting again after a failure: " + describe(failure);
             LOG.warn(
@@ -285,8 +305,6 @@ final class MemberRunner {
         } else if (decision instanceof RestartPolicy.GiveUp giveUp) {
             fail(new NightjarException(
                     "the member is not started again, because " + giveUp.reason() + ": " + describe(failure), failure));
-        } else {
-            becomeClientAfterRemoval();
         }
         return false;
     }

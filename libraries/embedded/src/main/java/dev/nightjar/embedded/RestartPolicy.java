@@ -27,7 +27,7 @@ record RestartPolicy(boolean hasPeers, int failures) {
 
     record Restart(Duration delay, RestartPolicy next) implements Decision {}
 
-    /** The member was removed. It cannot join again until the operator undoes that. */
+    /** The member was removed. The instance is a client until the leader admits it again. */
     record BecomeClient() implements Decision {}
 
     /** Only a new process can help. */

@@ -73,12 +73,12 @@ class ClusterInstanceTest {
                         .noneMatch(thread -> thread.getName().matches("nightjar-(instance|client).*")));
     }
 
-    private static ConditionFactory eventually() {
+    static ConditionFactory eventually() {
         return await().atMost(TIMEOUT).pollInterval(Duration.ofMillis(20));
     }
 
     /** Returns addresses whose two ports are free, and below those that outgoing connections use. */
-    private static List<String> freeAddresses(int count) {
+    static List<String> freeAddresses(int count) {
         List<String> addresses = new ArrayList<>();
         InetAddress loopback = InetAddress.getLoopbackAddress();
         for (int port = ThreadLocalRandom.current().nextInt(3000, 6000); addresses.size() < count; port += 2) {
@@ -154,7 +154,7 @@ class ClusterInstanceTest {
         assertThat(log)
                 .filteredOn(message -> message.startsWith("the member was removed"))
                 .hasSize(2)
-                .allSatisfy(message -> assertThat(message).contains("addMember", "restart"));
+                .allSatisfy(message -> assertThat(message).contains("addMember"));
         eventually().ignoreException(UnavailableException.class).untilAsserted(() -> client.addMember(peerUrl));
         eventually().until(() -> !restarted.peerEndpoints().isEmpty());
         assertThat(restarted.store().get("a")).isPresent();
@@ -281,12 +281,15 @@ class ClusterInstanceTest {
         start(builder("data", List.of())).close();
 
         assertStartFails(builder("data", members).self(members.get(0)), "has the data of a single member");
-        assertStartFails(builder("data", members).self("elsewhere"), "first remove the member");
+        assertStartFails(builder("data", members).self("elsewhere"), "Keep the directory");
 
         Nightjar member = start(builder("listed", members.subList(0, 1)));
         member.store().put("a", "1");
         member.close();
-        assertStartFails(builder("listed", List.of()), "is configured as a single member");
+        assertStartFails(builder("listed", List.of()), "is configured as a single member", "Keep the directory");
+        assertStartFails(builder("listed", members).self(members.get(1)), "its own directory", "Keep the directory");
+        Path pem = directory.resolve("unread.pem");
+        assertStartFails(builder("listed", members.subList(1, 2)).peerTls(pem, pem, pem), "configured as https:");
     }
 
     @Test

@@ -21,7 +21,7 @@ class RestartPolicyTest {
     }
 
     @Test
-    void a_removed_member_does_not_join_again() {
+    void a_removed_member_becomes_a_client() {
         assertThat(decide(new MemberRemovedException())).isInstanceOf(RestartPolicy.BecomeClient.class);
     }
 

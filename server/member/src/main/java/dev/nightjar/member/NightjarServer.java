@@ -9,6 +9,8 @@ import dev.nightjar.config.ServerConfig;
 import dev.nightjar.config.ServerUrl;
 import dev.nightjar.consensus.ConsensusStatus;
 import dev.nightjar.fs.OwnerOnlyFiles;
+import dev.nightjar.member.bootstrap.ManagedMembership;
+import dev.nightjar.member.bootstrap.MemberListReconciler;
 import dev.nightjar.member.listener.ClientListener;
 import dev.nightjar.member.listener.ListenUrls;
 import dev.nightjar.member.listener.PeerListener;
@@ -58,7 +60,7 @@ public final class NightjarServer implements AutoCloseable {
     private final PeerListener peerListener;
     private final ClientListener clientListener;
     private final WireServer metricsListener;
-    private final NodeHealth health;
+    private final Monitors monitors;
     private final @Nullable Tracing tracing;
     private final @Nullable AuditLog auditLog;
     private final @Nullable BackupCoordinator backup;
@@ -71,6 +73,10 @@ public final class NightjarServer implements AutoCloseable {
     private boolean closed;
     private volatile boolean backupIncomplete;
 
+    /** @param memberList null without a {@link ManagedMembership} */
+    record Monitors(
+            NodeHealth health, Metrics metrics, @Nullable MemberListReconciler memberList) {}
+
     NightjarServer(
             ServerConfig config,
             EventLoops loops,
@@ -79,7 +85,7 @@ public final class NightjarServer implements AutoCloseable {
             PeerListener peerListener,
             ClientListener clientListener,
             WireServer metricsListener,
-            NodeHealth health,
+            Monitors monitors,
             @Nullable Tracing tracing,
             @Nullable AuditLog auditLog,
             @Nullable BackupCoordinator backup,
@@ -91,7 +97,7 @@ public final class NightjarServer implements AutoCloseable {
         this.peerListener = peerListener;
         this.clientListener = clientListener;
         this.metricsListener = metricsListener;
-        this.health = health;
+        this.monitors = monitors;
         this.tracing = tracing;
         this.auditLog = auditLog;
         this.backup = backup;
@@ -109,7 +115,7 @@ public final class NightjarServer implements AutoCloseable {
      * @throws StartupException if startup fails or the caller is interrupted; all resources have then been released
      */
     public static NightjarServer start(ServerConfig config) throws StartupException {
-        return start(config, ChronoUnit.FOREVER.getDuration(), _ -> {});
+        return start(config, ChronoUnit.FOREVER.getDuration(), _ -> {}, null);
     }
 
     /**
@@ -117,12 +123,19 @@ public final class NightjarServer implements AutoCloseable {
      *
      * @param onWait receives the reason each time that the startup has to wait for other members. If it throws, the startup
      *     fails with that exception
+     * @param managed null if only requests and joining members change the membership
      */
-    public static NightjarServer start(ServerConfig config, Duration timeout, Consumer<String> onWait)
+    public static NightjarServer start(
+            ServerConfig config, Duration timeout, Consumer<String> onWait, @Nullable ManagedMembership managed)
             throws StartupException {
         return Lifecycle.start(
                 () -> new ServerStartup(
-                                config, new Metrics(), ServerEnvironment.DEFAULT, OwnerOnlyFiles::openLog, onWait)
+                                config,
+                                new Metrics(),
+                                ServerEnvironment.DEFAULT,
+                                OwnerOnlyFiles::openLog,
+                                onWait,
+                                managed)
                         .run(),
                 TimeUnit.NANOSECONDS.convert(timeout));
     }
@@ -137,7 +150,7 @@ public final class NightjarServer implements AutoCloseable {
             throws StartupException {
         ServerEnvironment environment = ServerEnvironment.DEFAULT.withCommandLine(commandLine);
         return Lifecycle.start(
-                () -> new ServerStartup(config, new Metrics(), environment, auditOpener, _ -> {}).run(),
+                () -> new ServerStartup(config, new Metrics(), environment, auditOpener, _ -> {}, null).run(),
                 Long.MAX_VALUE);
     }
 
@@ -145,7 +158,7 @@ public final class NightjarServer implements AutoCloseable {
     public static NightjarServer start(ServerConfig config, Metrics metrics, ServerEnvironment environment)
             throws StartupException {
         return Lifecycle.start(
-                () -> new ServerStartup(config, metrics, environment, OwnerOnlyFiles::openLog, _ -> {}).run(),
+                () -> new ServerStartup(config, metrics, environment, OwnerOnlyFiles::openLog, _ -> {}, null).run(),
                 Long.MAX_VALUE);
     }
 
@@ -194,6 +207,15 @@ public final class NightjarServer implements AutoCloseable {
         return node.state.registries.members().all();
     }
 
+    /** Returns null without a {@link ManagedMembership}, and until the other members have been queried once. */
+    public MemberListReconciler.@Nullable Status memberListStatus() {
+        return monitors.memberList == null ? null : monitors.memberList.status();
+    }
+
+    public Metrics metrics() {
+        return monitors.metrics;
+    }
+
     /** Returns the current term if this member considers itself the leader, otherwise 0. */
     public long leaderTerm() {
         if (failure() != null) {
@@ -205,7 +227,7 @@ public final class NightjarServer implements AutoCloseable {
 
     /** Returns whether this member knows of a leader. */
     public boolean hasLeader() {
-        return failure() == null && health.hasLeader();
+        return failure() == null && monitors.health.hasLeader();
     }
 
     /** Returns the fault injection hooks for tests. */
@@ -263,7 +285,7 @@ public final class NightjarServer implements AutoCloseable {
     private void stop(Runnable stopClients, Runnable handOver) {
         Runnable[] steps = {
             () -> closed = true,
-            health::onClientPortsClosing,
+            monitors.health::onClientPortsClosing,
             node.state.leaseClock::stop,
             node.maintenance::failCompactionWaiters,
             standby::close,

@@ -26,7 +26,10 @@ import dev.nightjar.member.bootstrap.Bootstrapper;
 import dev.nightjar.member.bootstrap.HistoryPolicy;
 import dev.nightjar.member.bootstrap.JoinClient;
 import dev.nightjar.member.bootstrap.JoinHandler;
+import dev.nightjar.member.bootstrap.ManagedMembership;
+import dev.nightjar.member.bootstrap.MemberListReconciler;
 import dev.nightjar.member.bootstrap.MemberStart;
+import dev.nightjar.member.bootstrap.MovedPeers;
 import dev.nightjar.member.bootstrap.PeerComparison;
 import dev.nightjar.member.http.AccessController;
 import dev.nightjar.member.http.CleanPathHandler;
@@ -131,27 +134,25 @@ final class ServerStartup {
     private final ServerEnvironment environment;
     private final AuditFile.Opener auditOpener;
     private final Consumer<String> onWait;
+    private final @Nullable ManagedMembership managed;
     private final Deque<Runnable> rollback = new ArrayDeque<>();
     private @Nullable AuditLog auditLog;
     private @Nullable Archive archive;
 
-    /**
-     * Whether a quorum has admitted or confirmed this member during this start. Only then is a removal known to be new;
-     * an older removal must not keep the member from joining again.
-     */
-    private boolean isKnownMember;
-
+    /** @param managed null unless the list of members is the desired membership */
     ServerStartup(
             ServerConfig config,
             Metrics metrics,
             ServerEnvironment environment,
             AuditFile.Opener auditOpener,
-            Consumer<String> onWait) {
+            Consumer<String> onWait,
+            @Nullable ManagedMembership managed) {
         this.config = config;
         this.metrics = metrics;
         this.environment = environment;
         this.auditOpener = auditOpener;
         this.onWait = onWait;
+        this.managed = managed;
     }
 
     /** Blocks until the server serves clients. */
@@ -188,6 +189,10 @@ final class ServerStartup {
         EventLoops controlLoop = loops.newDedicatedLoop("nightjar-control-loop");
         EventLoop replicationLoop =
                 loops.newDedicatedLoop("nightjar-replication-loop").all().getFirst();
+        var movedPeers = new MovedPeers(bootstrap.identity(), new JoinClient(config, loops));
+        if (managed != null) {
+            movedPeers.requireNotRunningAt(managed.formerUrls());
+        }
         PeerAddressBook addresses =
                 new PeerAddressBook(bootstrap.members(), config.peer().advertiseUrls());
         PeerConnections connections = PeerListener.newConnections(
@@ -199,7 +204,8 @@ final class ServerStartup {
         StandbyRouter standbyRouter = routeStandby(node, standby);
         ResourcePool peerPool = config.budget().newPeerPool();
         limitDescriptors(node.pool, peerPool);
-        PeerListener peers = servePeers(node, controlLoop, connections, peerPool);
+        MemberListReconciler memberList = managed == null ? null : followList(node, movedPeers, addresses);
+        PeerListener peers = servePeers(node, controlLoop, connections, peerPool, memberList);
 
         // Serve metrics and health checks while waiting for a quorum.
         bindMetrics(node);
@@ -214,12 +220,17 @@ final class ServerStartup {
                 node.pool,
                 AccessController.sameOriginOnly(config, new CleanPathHandler(new StoppingHandler(monitoring))));
         rollback.push(metricsListener::stopListening);
-        isKnownMember = start.isMember();
         onWait.accept("this member is waiting for a quorum");
         PeerComparison peerComparison = newPeerComparison(node, loops);
         awaitCluster(node, enterCluster(node, loops));
         addresses.enableConnections(node.replication.identityCheck);
         compareHistory(node, peerComparison, backup);
+        if (memberList != null) {
+            if (!start.forced()) {
+                memberList.requireSingleCluster();
+            }
+            memberList.start();
+        }
         bumpRevision(node, backup == null ? 0 : backup.highestRevision());
         rootPassword.enableAuth(
                 node.state.registries.auth()::view, node.replication.writes, node.threads, node.stopped());
@@ -252,7 +263,7 @@ final class ServerStartup {
                 peers,
                 clients,
                 metricsListener,
-                health,
+                new NightjarServer.Monitors(health, metrics, memberList),
                 tracing,
                 auditLog,
                 backup,
@@ -266,6 +277,18 @@ final class ServerStartup {
             once(node, () -> !node.state.registries.standby().isBootstrapping(), backup::start);
         }
         return server;
+    }
+
+    private MemberListReconciler followList(Node node, MovedPeers movedPeers, PeerAddressBook addresses) {
+        movedPeers.search(
+                config.cluster().initial().peerUrlsExcept(config.member().name()), addresses, node.threads.tasks);
+        return new MemberListReconciler(
+                config,
+                node.raft,
+                node.state.registries.members(),
+                node.membership.cluster,
+                node.replication.queries,
+                node.threads.tasks);
     }
 
     private PeerComparison newPeerComparison(Node node, EventLoops loops) {
@@ -618,7 +641,12 @@ final class ServerStartup {
     }
 
     /** Opens the peer listener and starts the version and corruption checks, which query the other members. */
-    private PeerListener servePeers(Node node, EventLoops loops, PeerConnections connections, ResourcePool pool)
+    private PeerListener servePeers(
+            Node node,
+            EventLoops loops,
+            PeerConnections connections,
+            ResourcePool pool,
+            @Nullable MemberListReconciler memberList)
             throws StartupException, ConfigException, ListenException {
         MemberId self = node.raft.identity().memberId();
         Consumer<Throwable> stop = node.stopped()::complete;
@@ -655,7 +683,8 @@ final class ServerStartup {
                 node.replication.reads.barrier(),
                 node.membership.cluster,
                 new JoinClient(config, loops),
-                node.threads.tasks);
+                node.threads.tasks,
+                urls -> memberList == null || memberList.admits(urls));
         HttpHandler http = new HashKvHandler(
                 clusterId, node.state.store::publishedRevision, corruption::hash, joins.before(members));
         PeerListener listener = PeerListener.open(
@@ -720,12 +749,10 @@ final class ServerStartup {
         if (node.stopped().isDone()) {
             Throwable reason = node.stopped().join();
             String message = String.valueOf(reason.getMessage());
-            if (reason instanceof MemberRemovedException && isKnownMember) {
+            if (reason instanceof MemberRemovedException) {
                 throw new StartupException(message, reason);
             }
-            boolean membershipError = reason instanceof MemberRemovedException
-                    || reason instanceof MemberLostException
-                    || reason instanceof BootstrapException;
+            boolean membershipError = reason instanceof MemberLostException || reason instanceof BootstrapException;
             throw new StartupException(membershipError ? message : "Raft failed during startup: " + message);
         }
     }

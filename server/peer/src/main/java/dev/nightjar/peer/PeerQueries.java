@@ -53,7 +53,9 @@ public final class PeerQueries {
         /** The size to which the replicated state may grow in the member's memory. */
         STATE_LIMIT(21),
         /** A request for the leader of a standby. */
-        STANDBY(22);
+        STANDBY(22),
+        /** The list of members with which an embedded member was started. */
+        MEMBER_LIST(23);
 
         private final int number;
 

@@ -15,6 +15,7 @@ import dev.nightjar.member.bootstrap.PeerState.Other;
 import dev.nightjar.member.bootstrap.PeerState.Quorum;
 import dev.nightjar.member.bootstrap.PeerState.Silent;
 import dev.nightjar.member.tls.TlsEndpoint;
+import dev.nightjar.node.datadir.Identity;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.state.cluster.History;
 import dev.nightjar.wire.EventLoops;
@@ -85,6 +86,32 @@ public final class JoinClient {
         } finally {
             requests.forEach(request -> request.cancel(false));
         }
+    }
+
+    /** Returns the members that respond at these URLs in time. */
+    Map<ServerUrl, Identity> identify(List<ServerUrl> urls) throws BootstrapException, InterruptedException {
+        Map<ServerUrl, Identity> found = new ConcurrentHashMap<>();
+        List<CompletableFuture<Response>> requests = new ArrayList<>();
+        Semaphore responses = new Semaphore(0);
+        try {
+            for (ServerUrl url : urls) {
+                CompletableFuture<Response> request = send(HttpMethod.GET, url, JoinProtocol.PROBE);
+                requests.add(request);
+                // The response of anything but a running member fails to parse.
+                var _ = request.thenAccept(response -> found.put(url, parseIdentity(response)))
+                        .whenComplete((_, _) -> responses.release());
+            }
+            var _ = responses.tryAcquire(urls.size(), PROBE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+            return Map.copyOf(found);
+        } finally {
+            requests.forEach(request -> request.cancel(false));
+        }
+    }
+
+    private static Identity parseIdentity(Response response) {
+        return new Identity(
+                MembersClient.parseCluster(response).id(),
+                MemberId.parse(response.headers().get(JoinProtocol.MEMBER, "")));
     }
 
     /** A process that fails the TLS handshake is alive. */

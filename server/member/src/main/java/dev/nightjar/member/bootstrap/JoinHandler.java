@@ -21,12 +21,14 @@ import dev.nightjar.state.apply.Registries;
 import dev.nightjar.state.cluster.MemberRegistry;
 import dev.nightjar.wire.HttpExchange;
 import dev.nightjar.wire.HttpHandler;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -52,9 +54,11 @@ public final class JoinHandler {
     private final ClusterAdmin cluster;
     private final JoinClient client;
     private final Executor tasks;
+    private final Predicate<List<String>> isListed;
     private final Semaphore probes = new Semaphore(MAX_WAITING_PROBES);
     private final Semaphore joins = new Semaphore(1);
 
+    /** @param isListed whether the list of members lets a new member join at these peer URLs */
     public JoinHandler(
             ServerConfig config,
             RaftStatus raft,
@@ -63,7 +67,8 @@ public final class JoinHandler {
             ReadBarrier barrier,
             ClusterAdmin cluster,
             JoinClient client,
-            Executor tasks) {
+            Executor tasks,
+            Predicate<List<String>> isListed) {
         this.config = config;
         this.raft = raft;
         this.registries = registries;
@@ -72,6 +77,7 @@ public final class JoinHandler {
         this.cluster = cluster;
         this.client = client;
         this.tasks = tasks;
+        this.isListed = isListed;
     }
 
     /** Returns a handler that passes all other requests to {@code next}, which must serve {@code /members} on any thread. */
@@ -107,6 +113,8 @@ public final class JoinHandler {
         boolean removed = registries.members().removed().keySet().stream()
                 .map(Long::toHexString)
                 .anyMatch(sender::equals);
+        exchange.setResponseHeader(
+                JoinProtocol.MEMBER, raft.identity().memberId().toString());
         exchange.setResponseHeader(JoinProtocol.REMOVED, Boolean.toString(removed));
         FrameInfo state = applied.get();
         exchange.setResponseHeader(
@@ -185,6 +193,10 @@ public final class JoinHandler {
         Map<ServerUrl, PeerState> states = client.probe(request.urls(), null);
         // After the probe, during which the old member may reconnect.
         Member old = policy().findEntryToReplace(request);
+        // Embedded instances look for the first words.
+        require(
+                old != null || request.replica() || isListed.test(ServerUrl.toStrings(request.urls())),
+                "this member was removed from the cluster, and joins again once it is in the leader's list of members");
         requireSenderAtItsUrls(request, states);
         if (old != null) {
             change(new MemberChange(MemberChange.Kind.REMOVE, old, 0));

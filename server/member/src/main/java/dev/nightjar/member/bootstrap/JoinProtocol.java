@@ -44,6 +44,9 @@ final class JoinProtocol {
     /** The leader's ID. */
     static final String LEADER = "X-Nightjar-Leader";
 
+    /** The ID of the responding member. */
+    static final String MEMBER = "X-Nightjar-Member";
+
     /** Whether the cluster has removed the sender, as opposed to never having known it. */
     static final String REMOVED = "X-Nightjar-Removed";
 

@@ -106,14 +106,10 @@ public final class MemberStart implements AutoCloseable {
      * The outcome of preparing the data directory.
      *
      * @param forced whether it has become the only member of its cluster
-     * @param isMember whether a quorum has just admitted it, or confirmed that it is a member
      * @param restored the upload at which it continues the archive; null unless it has restored itself
      */
     public record Result(
-            Bootstrap bootstrap,
-            boolean forced,
-            boolean isMember,
-            @Nullable Upload restored) {}
+            Bootstrap bootstrap, boolean forced, @Nullable Upload restored) {}
 
     /** @param onWait receives the reason each time that this member has to wait for others */
     public MemberStart(ServerConfig config, Metrics metrics, InstantSource clock, Consumer<String> onWait) {
@@ -368,16 +364,16 @@ public final class MemberStart implements AutoCloseable {
                 return null;
             }
             log(action, evidence);
-            return new Result(joined, false, true, null);
+            return new Result(joined, false, null);
         }
         if (policy.isAuto() || evidence.archive() != null) {
             log(action, evidence);
         }
-        if (action instanceof Start(boolean isMember, String warning)) {
+        if (action instanceof Start(String warning)) {
             if (!warning.isEmpty()) {
                 LOG.atWarn().addKeyValue("reason", warning).log("ignoring --force-new-cluster");
             }
-            return new Result(writeInitialState(Bootstrapper.resolve(config)), false, isMember, null);
+            return new Result(writeInitialState(Bootstrapper.resolve(config)), false, null);
         }
         if (policy.isAuto()) {
             report("bootstrapping the cluster");
@@ -391,12 +387,12 @@ public final class MemberStart implements AutoCloseable {
                 : Bootstrapper.resolve(config);
         if (action instanceof Restore(Copy history)) {
             Upload restored = archive().restore(history, initializer(bootstrap), clock);
-            return new Result(Bootstrapper.resolve(config), false, false, restored);
+            return new Result(Bootstrapper.resolve(config), false, restored);
         }
         if (evidence.archive() != null && policy.restore() == BackupConfig.Restore.IF_EXISTS) {
             LOG.warn("found no backup to restore; starting empty");
         }
-        return new Result(writeInitialState(bootstrap), false, false, null);
+        return new Result(writeInitialState(bootstrap), false, null);
     }
 
     private Result force(Force force) throws BootstrapException, UnusableFilesException {
@@ -412,7 +408,7 @@ public final class MemberStart implements AutoCloseable {
         if (!force.abandoned().isEmpty()) {
             archive().abandon(force.abandoned());
         }
-        return new Result(bootstrap, true, false, null);
+        return new Result(bootstrap, true, null);
     }
 
     /** A sole member that starts as etcd would needs no initial state. */

@@ -35,10 +35,9 @@ sealed interface StartAction {
     /**
      * Starts on the data directory, or as etcd would if that is empty.
      *
-     * @param isMember whether a quorum has just confirmed that it has this member
      * @param warning why {@code --force-new-cluster} has no effect, or an empty text
      */
-    record Start(boolean isMember, String warning) implements StartAction {}
+    record Start(String warning) implements StartAction {}
 
     /**
      * @param abandoned the branches of the archive whose changes are lost

@@ -116,7 +116,7 @@ record StartPolicy(
         } else if (isAuto) {
             action = whenEmpty(evidence);
         } else {
-            action = histories.restoresItself() ? restoreOrForm(evidence) : new Start(false, "");
+            action = histories.restoresItself() ? restoreOrForm(evidence) : new Start("");
         }
         Outdated outdated = evidence.data().outdated();
         if (outdated != null && action instanceof Start) {
@@ -141,7 +141,7 @@ record StartPolicy(
         }
         Quorum quorum = findQuorum(evidence);
         if (quorum != null && quorum.cluster().contains(identity.memberId())) {
-            return new Start(true, force.isEmpty() ? "" : "the cluster has a quorum");
+            return new Start(force.isEmpty() ? "" : "the cluster has a quorum");
         } else if (!data.hasState()) {
             return withoutState(evidence, quorum);
         } else if (quorum != null && isReplica) {
@@ -158,7 +158,7 @@ record StartPolicy(
             }
         }
         return force.isEmpty() || quorum != null
-                ? new Start(false, force.isEmpty() ? "" : "other members in --initial-cluster have a quorum")
+                ? new Start(force.isEmpty() ? "" : "other members in --initial-cluster have a quorum")
                 : whenForced(evidence);
     }
 
@@ -194,7 +194,7 @@ record StartPolicy(
             PeerState state = stateOf(initial.members().get(peer), evidence);
             return state instanceof Empty || state instanceof Joining;
         });
-        return quorum != null || gone ? new Discard() : new Start(false, "");
+        return quorum != null || gone ? new Discard() : new Start("");
     }
 
     private boolean isNewForce(Evidence evidence) {
@@ -255,7 +255,7 @@ record StartPolicy(
         advice += ", set --force-new-cluster=" + confirmation;
         return isNewForce(evidence) || outdated != null
                 ? new Refuse(advice)
-                : new Start(false, "this value of the flag has already been used. " + advice);
+                : new Start("this value of the flag has already been used. " + advice);
     }
 
     private static boolean hasLaterChanges(Running peer, History own) {

@@ -13,6 +13,7 @@ import io.prometheus.metrics.core.metrics.Histogram;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -364,6 +365,16 @@ public final class Metrics {
     public String text() {
         beforeScrape.run();
         return MetricsText.write(registry.scrape());
+    }
+
+    /** Returns the series of the families whose names match. May block like {@link #text}. */
+    public List<MetricSample> samples(Predicate<String> names) {
+        beforeScrape.run();
+        return registry.scrape().stream()
+                .filter(family -> names.test(family.getMetadata().getOriginalName()))
+                .flatMap(family ->
+                        family.getDataPoints().stream().map(point -> MetricSample.of(family.getMetadata(), point)))
+                .toList();
     }
 
     /** Sets a task that runs on the scraping thread before each scrape. It may block briefly. */

@@ -42,8 +42,8 @@ class StartPolicyTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-        0/3                      | data    | 1=quorum                  | Start.isMember=true
-        0/3                      | data    |                           | Start.isMember=false
+        0/3                      | data    | 1=quorum                  | Start
+        0/3                      | data    |                           | Start
         0/3                      | data    | 1=empty 2=empty           | Start
         0/3                      | data    | 1=foreign                 | Start
         0/3                      | data    | 1=removed                 | MoveAside

@@ -59,7 +59,8 @@ public final class AutomaticActionAuditor implements AutomaticActionObserver {
             case ADD_REPLICA -> add("AddReplica", Map.of("peer-urls", urls), Status.OK);
             case REMOVE -> add("MemberRemove", Map.of("member", id), Status.OK);
             case PROMOTE -> add("MemberPromote", Map.of("member", id), Status.OK);
-            case UPDATE, KEEP_ONLY, CONVERT_TO_REPLICA -> {}
+            case UPDATE -> add("MemberUpdate", Map.of("member", id, "peer-urls", urls), Status.OK);
+            case KEEP_ONLY, CONVERT_TO_REPLICA -> {}
         }
     }
 
