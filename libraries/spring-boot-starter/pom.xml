@@ -19,6 +19,7 @@
     <!-- The oldest supported generation. examples/spring-boot-4 tests the jar on the next one. -->
     <spring-boot.version>3.5.16</spring-boot.version>
     <spring-cloud.version>4.3.0</spring-cloud.version>
+    <micrometer.version>1.15.12</micrometer.version>
     <shedlock.version>6.6.1</shedlock.version>
   </properties>
 
@@ -42,6 +43,12 @@
       <groupId>net.javacrumbs.shedlock</groupId>
       <artifactId>shedlock-test-support</artifactId>
       <version>${shedlock.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.micrometer</groupId>
+      <artifactId>micrometer-registry-prometheus</artifactId>
+      <version>${micrometer.version}</version>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -107,7 +114,7 @@
         </dependency>
         <dependency>
           <groupId>org.springframework.boot</groupId>
-          <artifactId>spring-boot-actuator</artifactId>
+          <artifactId>spring-boot-actuator-autoconfigure</artifactId>
           <version>${spring-boot.version}</version>
           <scope>provided</scope>
         </dependency>
@@ -144,7 +151,7 @@
         <dependency>
           <groupId>io.micrometer</groupId>
           <artifactId>micrometer-core</artifactId>
-          <version>1.15.12</version>
+          <version>${micrometer.version}</version>
           <scope>provided</scope>
         </dependency>
         <dependency>

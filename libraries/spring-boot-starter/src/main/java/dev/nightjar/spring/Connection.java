@@ -4,12 +4,14 @@
  */
 package dev.nightjar.spring;
 
+import dev.nightjar.ClusterHealth;
 import dev.nightjar.Nightjar;
 import dev.nightjar.Store;
 import dev.nightjar.UnavailableException;
 import dev.nightjar.client.ConnectionState;
 import dev.nightjar.client.NightjarClient;
 import java.time.Duration;
+import java.util.LinkedHashMap;
 import java.util.Map;
 
 /** Access to the store, through a client or an embedded member. Thread-safe. */
@@ -75,11 +77,29 @@ sealed interface Connection extends AutoCloseable {
             instance.unavailableReason().ifPresent(reason -> {
                 throw new UnavailableException(reason, null);
             });
+            Map<String, String> details = new LinkedHashMap<>();
             try {
-                return Map.of("role", instance.isLeader() ? "leader" : "follower", "member", instance.memberId());
+                details.put("member", instance.memberId());
+                details.put("role", instance.isLeader() ? "leader" : "follower");
             } catch (UnavailableException noMember) {
                 return Map.of("role", "client");
             }
+            instance.clusterHealth().ifPresent(health -> details.putAll(describe(health)));
+            return details;
+        }
+
+        /** The status stays {@code UP}, or a load balancer would drop all instances of a cluster that still works. */
+        static Map<String, String> describe(ClusterHealth health) {
+            Map<String, String> details = new LinkedHashMap<>();
+            details.put("toleratedFailures", Integer.toString(health.toleratedFailures()));
+            if (health.toleratedFailures() == 0) {
+                details.put(
+                        "warning",
+                        "no failure is tolerated: " + health.availableVoters() + " of " + health.voters()
+                                + " voters are available");
+            }
+            health.pendingChange().ifPresent(change -> details.put("pendingChange", change));
+            return details;
         }
 
         @Override

@@ -5,10 +5,13 @@
 package dev.nightjar.spring;
 
 import dev.nightjar.Nightjar;
+import io.micrometer.core.instrument.binder.MeterBinder;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.ApplicationArguments;
 import org.springframework.boot.ApplicationRunner;
+import org.springframework.boot.actuate.autoconfigure.endpoint.condition.ConditionalOnAvailableEndpoint;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.availability.AvailabilityChangeEvent;
 import org.springframework.boot.availability.LivenessState;
@@ -21,6 +24,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Condition;
 import org.springframework.context.annotation.ConditionContext;
 import org.springframework.context.annotation.Conditional;
+import org.springframework.context.annotation.Configuration;
 import org.springframework.core.Ordered;
 import org.springframework.core.type.AnnotatedTypeMetadata;
 
@@ -64,6 +68,37 @@ public final class NightjarEmbeddedAutoConfiguration {
     @Bean
     LivenessReporter nightjarLivenessReporter(Nightjar instance, ApplicationEventPublisher events) {
         return new LivenessReporter(instance, events);
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(MeterBinder.class)
+    static class Metrics {
+        @Bean
+        MemberMetrics nightjarMemberMetrics(Nightjar instance) {
+            return new MemberMetrics(instance);
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(ConditionalOnAvailableEndpoint.class)
+    static class Endpoints {
+        @Bean
+        @ConditionalOnAvailableEndpoint
+        MemberEndpoints.Overview nightjarEndpoint(Nightjar instance) {
+            return new MemberEndpoints.Overview(instance);
+        }
+
+        @Bean
+        @ConditionalOnAvailableEndpoint
+        MemberEndpoints.Removal nightjarMemberEndpoint(Nightjar instance) {
+            return new MemberEndpoints.Removal(instance);
+        }
+
+        @Bean
+        @ConditionalOnAvailableEndpoint
+        MemberEndpoints.Snapshot nightjarSnapshotEndpoint(Nightjar instance, NightjarEmbeddedProperties embedded) {
+            return new MemberEndpoints.Snapshot(instance, embedded.snapshotDirectory());
+        }
     }
 
     /**

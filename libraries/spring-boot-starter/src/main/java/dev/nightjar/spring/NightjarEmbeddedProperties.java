@@ -25,6 +25,7 @@ import org.springframework.boot.ssl.SslBundle;
  * @param members Addresses of the members, as host or host:port. Without them, this instance is a single member.
  * @param self Address of this instance, if it cannot be detected from the host's name and addresses.
  * @param allowPlaintext Whether the members may run without nightjar.ssl.bundle.
+ * @param snapshotDirectory Existing directory into which the Actuator endpoint nightjarsnapshot writes.
  * @param flags Server flags by name, such as memory-budget-bytes.
  */
 @ConfigurationProperties(NightjarEmbeddedProperties.PREFIX)
@@ -34,13 +35,15 @@ public record NightjarEmbeddedProperties(
         @DefaultValue List<String> members,
         @DefaultValue("") String self,
         @DefaultValue("false") boolean allowPlaintext,
+        @DefaultValue("") String snapshotDirectory,
         @DefaultValue Map<String, String> flags) {
     static final String PREFIX = "nightjar.embedded";
 
     /**
      * The property names without their separators, because files and environment variables use different separators.
      */
-    private static final String KNOWN_NAMES = "enabled|datadirectory|members\\d*|self|allowplaintext|flags.*";
+    private static final String KNOWN_NAMES =
+            "enabled|datadirectory|members\\d*|self|allowplaintext|snapshotdirectory|flags.*";
 
     /**
      * Returns whether the properties select an embedded member. Throws {@link IllegalStateException} where a mistake
@@ -56,7 +59,8 @@ public record NightjarEmbeddedProperties(
         for (String name : names) {
             if (!name.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9]", "").matches(KNOWN_NAMES)) {
                 throw new IllegalStateException("unknown property " + PREFIX + "." + name
-                        + "; the properties are data-directory, members, self, allow-plaintext, flags and enabled");
+                        + "; the properties are data-directory, members, self, allow-plaintext, snapshot-directory, flags"
+                        + " and enabled");
             }
         }
         if (binder.bind("nightjar.members", Bindable.listOf(String.class)).isBound()) {
