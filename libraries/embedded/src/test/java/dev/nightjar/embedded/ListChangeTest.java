@@ -75,7 +75,7 @@ class ListChangeTest {
     @Test
     void a_rolling_restart_removes_the_leader_and_a_majority_and_adds_them_again() {
         form("abc");
-        roll("cba", "c");
+        roll("abc", "c"); // c restarts last, so another member leads
         awaitVoters("c");
         eventually().until(() -> instance('a').peerEndpoints().isEmpty());
         roll("a", "c");
@@ -137,6 +137,17 @@ class ListChangeTest {
                         assertThat(instance('d').unavailableReason().orElse("")).contains("list only this member"));
         start('d', "d");
         awaitVoters("d");
+        write();
+    }
+
+    @Test
+    void a_member_refuses_a_list_whose_instances_would_form_a_second_cluster() {
+        form("a");
+
+        assertThatThrownBy(() -> start('a', "def"))
+                .isInstanceOf(StartException.class)
+                .hasMessageContainingAll("second cluster", address('a'));
+        start('a', "a");
         write();
     }
 

@@ -9,7 +9,6 @@ import dev.nightjar.Nightjar;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -200,7 +199,7 @@ public final class ApplicationCluster implements AutoCloseable {
     /** A member needs its listed port and the one below it. */
     private static List<String> freeAddresses(int count) {
         List<String> addresses = new ArrayList<>();
-        InetAddress loopback = new InetSocketAddress("127.0.0.1", 0).getAddress();
+        InetAddress loopback = InetAddress.getLoopbackAddress();
         for (int port = ThreadLocalRandom.current().nextInt(MIN_PORT, MAX_PORT); addresses.size() < count; port += 2) {
             try (ServerSocket client = new ServerSocket(port, 1, loopback);
                     ServerSocket peer = new ServerSocket(client.getLocalPort() + 1, 1, loopback)) {

@@ -82,7 +82,7 @@ sealed interface Connection extends AutoCloseable {
                 details.put("member", instance.memberId());
                 details.put("role", instance.isLeader() ? "leader" : "follower");
             } catch (UnavailableException noMember) {
-                return Map.of("role", "client");
+                details.put("role", "client");
             }
             instance.clusterHealth().ifPresent(health -> details.putAll(describe(health)));
             return details;

@@ -227,7 +227,7 @@ final class ServerStartup {
         compareHistory(node, peerComparison, backup);
         if (memberList != null) {
             if (!start.forced()) {
-                memberList.requireSingleCluster();
+                memberList.requireSoleMemberUnmoved();
             }
             memberList.start();
         }
@@ -279,16 +279,19 @@ final class ServerStartup {
         return server;
     }
 
-    private MemberListReconciler followList(Node node, MovedPeers movedPeers, PeerAddressBook addresses) {
-        movedPeers.search(
-                config.cluster().initial().peerUrlsExcept(config.member().name()), addresses, node.threads.tasks);
-        return new MemberListReconciler(
+    private MemberListReconciler followList(Node node, MovedPeers movedPeers, PeerAddressBook addresses)
+            throws BootstrapException {
+        var memberList = new MemberListReconciler(
                 config,
                 node.raft,
                 node.state.registries.members(),
                 node.membership.cluster,
                 node.replication.queries,
                 node.threads.tasks);
+        memberList.requireListedMember();
+        movedPeers.search(
+                config.cluster().initial().peerUrlsExcept(config.member().name()), addresses, node.threads.tasks);
+        return memberList;
     }
 
     private PeerComparison newPeerComparison(Node node, EventLoops loops) {

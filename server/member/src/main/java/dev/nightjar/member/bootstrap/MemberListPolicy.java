@@ -81,7 +81,7 @@ record MemberListPolicy(
         if (!dissenting.isEmpty()) {
             return new Wait(dissenting + " have not reported the same list of members; give all instances one list");
         } else if (availableVoters() <= voters() / 2) {
-            return new Wait("no quorum is available; start the members " + unavailableVoters());
+            return new Wait("no quorum is available; a majority of the voters must be running and reachable");
         }
         for (Member member : members) {
             Report report = reports.get(member.getID());

@@ -24,6 +24,7 @@ import dev.nightjar.state.cluster.MemberRegistry;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -95,11 +96,22 @@ public final class MemberListReconciler {
         return MemberListPolicy.admits(list, registry.removed().values(), urls);
     }
 
+    /** Rejects a list of nothing but new members, which cannot find this cluster, unless this member has moved there. */
+    public void requireListedMember() throws BootstrapException {
+        List<String> urls = registry.withoutReplicas().stream()
+                .flatMap(member -> member.getPeerURLsList().stream())
+                .toList();
+        if (!list.contains(url) && !urls.isEmpty() && Collections.disjoint(urls, list)) {
+            throw new BootstrapException("the list has none of the members " + urls + ", so the listed instances"
+                    + " could form a second cluster. Keep one of the members in the list until the others have joined");
+        }
+    }
+
     /**
      * Rejects a cluster of one that has moved into a longer list. Each listed instance might have a copy of its
      * directory, and would be a cluster of its own. Call it once the membership is current.
      */
-    public void requireSingleCluster() throws BootstrapException {
+    public void requireSoleMemberUnmoved() throws BootstrapException {
         List<Member> members = registry.withoutReplicas();
         if (members.size() == 1
                 && list.size() > 1

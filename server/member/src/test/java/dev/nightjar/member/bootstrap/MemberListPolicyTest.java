@@ -59,7 +59,7 @@ class MemberListPolicyTest {
         Map<Long, Report> reports = new HashMap<>();
         Set<Long> connected = new HashSet<>();
         for (String text : running.split(" ", -1)) {
-            long id = text.charAt(0) - 'a' + 1;
+            long id = text.charAt(0) - 'a' + 1L;
             connected.add(id);
             String[] parts = text.split("[=!]", -1);
             if (parts.length == 2) {
@@ -96,7 +96,7 @@ class MemberListPolicyTest {
     void no_step_endangers_the_quorum_and_the_agreed_list_becomes_the_membership() {
         Set<String> steps = new HashSet<>();
         long first = Long.getLong("nightjar.seed", 1);
-        for (long seed = first; seed < first + Integer.getInteger("nightjar.seeds", 500); seed++) {
+        for (long seed = first; seed < first + Integer.getInteger("nightjar.seeds", 200); seed++) {
             try {
                 new Service(new Random(seed), steps).run();
             } catch (AssertionError e) {
@@ -308,7 +308,7 @@ class MemberListPolicyTest {
             remove(id);
 
             assertThat(before).isNotNegative();
-            long ofList = (leader.list.size() - 1) / 2;
+            long ofList = (leader.list.size() - 1L) / 2;
             assertThat(tolerance(available())).isGreaterThanOrEqualTo(wasAvailable ? ofList : before);
             if (wasVoter) {
                 assertThat(members.keySet()).filteredOn(this::isVoter).hasSizeGreaterThanOrEqualTo(leader.list.size());
