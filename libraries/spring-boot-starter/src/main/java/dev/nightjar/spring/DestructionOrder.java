@@ -3,9 +3,9 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 package dev.nightjar.spring;
-import dev.nightjar.Store;
 
 import dev.nightjar.Nightjar;
+import dev.nightjar.Store;
 import dev.nightjar.client.NightjarClient;
 import dev.nightjar.recipes.SessionSupplier;
 import java.util.List;
@@ -22,8 +22,13 @@ import org.springframework.beans.factory.support.DefaultSingletonBeanRegistry;
  */
 final class DestructionOrder implements BeanFactoryPostProcessor {
     /** Includes the beans in between, because destroying a bean first destroys those that depend on it. */
-    private static final List<Class<?>> LAST_FIRST =
-            List.of(Nightjar.class, NightjarClient.class, Connection.class, Store.class, SessionSupplier.class, ElectionCandidate.class);
+    private static final List<Class<?>> LAST_FIRST = List.of(
+            Nightjar.class,
+            NightjarClient.class,
+            Connection.class,
+            Store.class,
+            SessionSupplier.class,
+            ElectionCandidate.class);
 
     @Override
     public void postProcessBeanFactory(ConfigurableListableBeanFactory beans) {

@@ -233,7 +233,10 @@ class EmbeddedTest {
 
         // Forming the cluster takes longer than this timeout.
         var last = run(
-                instance(members, 2, keys), "--spring.config.import=nightjar:app/", "--nightjar.request-timeout=100ms");
+                instance(members, 2, keys),
+                "--spring.config.import=nightjar:app/",
+                "--spring.config.on-not-found=ignore",
+                "--nightjar.request-timeout=100ms");
 
         assertThat(last.getBean(Nightjar.class).peerEndpoints()).isNotEmpty();
     }

@@ -3,11 +3,6 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 package dev.nightjar.spring;
-import org.springframework.boot.builder.SpringApplicationBuilder;
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.api.io.TempDir;
-import java.nio.file.Path;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -19,6 +14,7 @@ import dev.nightjar.recipes.Leadership;
 import dev.nightjar.recipes.Lock;
 import dev.nightjar.recipes.Ownership;
 import dev.nightjar.recipes.SessionSupplier;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -32,6 +28,10 @@ import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.PayloadApplicationEvent;
 import org.springframework.context.annotation.Bean;
@@ -61,12 +61,15 @@ class ShutdownTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void leader_resigns_after_its_scheduler_has_waited_for_the_job(boolean embedded, NightjarCluster cluster, @TempDir Path data) {
+    void leader_resigns_after_its_scheduler_has_waited_for_the_job(
+            boolean embedded, NightjarCluster cluster, @TempDir Path data) {
         List<Object> revoked = new CopyOnWriteArrayList<>();
         var context = (embedded
-                        ? new SpringApplicationBuilder(Application.class).properties("nightjar.embedded.data-directory=" + data)
+                        ? new SpringApplicationBuilder(Application.class)
+                                .properties("nightjar.embedded.data-directory=" + data)
                         : Application.builder(cluster))
-                .sources(Schedulers.class).run("--nightjar.election.name=jobs");
+                .sources(Schedulers.class)
+                .run("--nightjar.election.name=jobs");
         context.addApplicationListener((ApplicationListener<?>) event -> {
             if (event instanceof PayloadApplicationEvent<?> it && it.getPayload() instanceof LeaderRevokedEvent) {
                 revoked.add(it.getPayload());
