@@ -124,7 +124,8 @@ final class Dispatcher {
                 Bytes.of(layout.running()), KeyRange.prefix(layout.workers()).end()));
         scan.forEach(entry -> apply(new Event(Event.Type.PUT, entry, Optional.empty())));
         Watch changes = Watch.prefix(layout.state()).withStartRevision(scan.revision() + 1);
-        try (var unused = store.watch(changes, new Listener())) {
+        WatchListener.Registration watch = store.watch(changes, new Listener());
+        try (watch) {
             while (true) {
                 dispatch();
             }

@@ -65,7 +65,8 @@ final class QueueWorker<V> {
         Op.Put registration = registration(settings.threads());
         long revision = store.put(registration).revision();
         Watch inbox = Watch.prefix(layout.inbox(name)).withOnly(Event.Type.PUT).withStartRevision(revision + 1);
-        try (var unused = store.watch(inbox, new Inbox())) {
+        WatchListener.Registration assignments = store.watch(inbox, new Inbox());
+        try (assignments) {
             DeletionWatch.start(store, List.of(registration.key()), revision, stopping)
                     .await();
         } finally {

@@ -33,6 +33,7 @@ class LeaderScheduledTest {
         volatile CompletableFuture<Boolean> mayReturn = CompletableFuture.completedFuture(true);
 
         @LeaderScheduled(fixedDelay = "${delay:10ms}", cron = "${cron:}")
+        @SuppressWarnings("UnusedMethod") // a job may be private
         private void runUntilInterrupted(Leadership term) {
             terms.add(term);
             try {
