@@ -27,8 +27,8 @@ import java.util.function.Supplier;
  * AtomicUpdate.update(store, "visits", old -> Long.toString(Long.parseLong(old.orElse("0")) + 1));
  * }</pre>
  *
- * <p>Threads that update a key through the same {@link Store} object wait for each other, and need one transaction each.
- * After repeated conflicts with other writers, an update backs off for a random time.
+ * <p>Threads that update a key through the same {@link Store} object wait for each other, and need one transaction each, so
+ * the function should not block. After repeated conflicts with other writers, an update backs off for a random time.
  */
 public final class AtomicUpdate {
     /** The longest backoff, in the durations of a transaction. */

@@ -9,6 +9,7 @@ import dev.nightjar.Bytes;
 import dev.nightjar.CompactedException;
 import dev.nightjar.Compare;
 import dev.nightjar.Event;
+import dev.nightjar.KeyRange;
 import dev.nightjar.LeaseNotFoundException;
 import dev.nightjar.NightjarException;
 import dev.nightjar.NoSpaceException;
@@ -17,10 +18,10 @@ import dev.nightjar.OutcomeUnknownException;
 import dev.nightjar.Result;
 import dev.nightjar.Store;
 import dev.nightjar.UnavailableException;
+import dev.nightjar.Watch;
 import dev.nightjar.WatchBatch;
 import dev.nightjar.WatchListener;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -39,10 +40,11 @@ import org.slf4j.LoggerFactory;
  * an interrupt or the end of the session takes effect at once, and does not make the outcome of a write unknown.
  *
  * <p>A waiter near the front of the {@link LockQueue} watches all deletions under the name, and so learns that it holds
- * the lock without another request. One further back watches only a few keys, so a release wakes few waiters.
+ * the lock without another request. One further back watches only a few keys, so a release wakes few waiters, unless
+ * the name has many permits.
  *
  * <p>An attempt that is bound to give up stays out of the queue, where it would cost two writes and could keep a free
- * lock from others. That is an attempt without a timeout to wait, or one whose session has already timed out behind the
+ * lock from others. That is an attempt that does not wait, or the repetition of one that has timed out behind the
  * current holder.
  */
 final class Contender {
@@ -61,6 +63,9 @@ final class Contender {
     private final Bytes value;
     private final long timeoutNanos;
 
+    /** The token of the holder behind which a similar attempt of the session has given up, or 0. */
+    private final long stalledBehind;
+
     /** It is known whether the contender has to wait, or it has ended. */
     private final Signal checked = new Signal();
 
@@ -74,9 +79,6 @@ final class Contender {
 
     /** The create revision of the key; 0 while there is none. Constant once acquired. */
     private volatile long revision;
-
-    /** The token of the holder behind which the session has timed out before, while that matters; otherwise 0. */
-    private volatile long stalledBehind;
 
     /** The token of the newest holder that this contender has had to wait for, or 0. */
     private volatile long blocker;
@@ -99,7 +101,7 @@ final class Contender {
         this.value = value;
         this.timeoutNanos = timeoutNanos;
         store = session.store();
-        stalledBehind = timeoutNanos == FOREVER ? 0 : session.lockKeys().stalledBehind(layout.name());
+        stalledBehind = session.lockKeys().stalledBehind(layout.name(), timeoutNanos);
     }
 
     static Contender forLock(Session session, QueueLayout layout, Bytes key, int limit, long timeoutNanos) {
@@ -140,7 +142,7 @@ final class Contender {
                     "timed out before the store reported the current owner of \"" + layout.name() + "\"", null);
         }
         if (hasWaited()) {
-            session.lockKeys().recordStall(layout.name(), blocker);
+            session.lockKeys().recordStall(layout.name(), blocker, timeoutNanos);
         }
         cleanedUp.await(scheduler, graceEnd - scheduler.nanoTime());
         return false;
@@ -284,10 +286,7 @@ final class Contender {
             return ended;
         }
         checked.fire();
-        stalledBehind = 0;
-        Set<Bytes> holders = queue.holders().stream().map(LockQueue.Entry::key).collect(Collectors.toSet());
-        return DeletionWatch.start(
-                store, layout.range(), queue.revision(), batch -> !Collections.disjoint(holders, keys(batch)), ended);
+        return DeletionWatch.start(store, deletions(), queue.revision(), batch -> true, ended);
     }
 
     private LockQueue read() {
@@ -340,7 +339,7 @@ final class Contender {
     private Signal awaitAdmission(LockQueue ahead) {
         AtomicReference<LockQueue> remaining = new AtomicReference<>(ahead);
         Predicate<WatchBatch> until = batch -> {
-            Set<Bytes> deleted = keys(batch);
+            Set<Bytes> deleted = batch.events().stream().map(Event::key).collect(Collectors.toSet());
             if (deleted.contains(key)) {
                 return true;
             }
@@ -349,11 +348,11 @@ final class Contender {
             }
             return acquired;
         };
-        return DeletionWatch.start(store, layout.range(), ahead.revision(), until, ended);
+        return DeletionWatch.start(store, deletions(), ahead.revision(), until, ended);
     }
 
-    private static Set<Bytes> keys(WatchBatch batch) {
-        return batch.events().stream().map(Event::key).collect(Collectors.toSet());
+    private Watch deletions() {
+        return Watch.of(layout.range()).withOnly(Event.Type.DELETE);
     }
 
     private void admit(long atRevision) {
@@ -370,7 +369,14 @@ final class Contender {
         }
         long since = heldAt;
         heldAt = 0;
-        return DeletionWatch.start(store, List.of(key), since, ended);
+        Predicate<WatchBatch> untilLost = batch -> {
+            // A key that is written without its lease is no contender any more, just like a deleted one.
+            if (batch.events().stream().anyMatch(event -> event.entry().leaseId() == 0)) {
+                lose();
+            }
+            return ended.hasFired();
+        };
+        return DeletionWatch.start(store, Watch.of(KeyRange.of(key)), since, untilLost, ended);
     }
 
     /** The key of a lost session is left to its lease, which gives the holder time to stop. */

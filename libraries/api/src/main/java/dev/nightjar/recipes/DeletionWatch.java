@@ -25,20 +25,21 @@ import java.util.function.Predicate;
 record DeletionWatch(Signal changed, Predicate<WatchBatch> until) implements WatchListener {
     /** Waits for the deletion of any of these keys after a revision. */
     static Signal start(Store store, List<Bytes> keys, long revision, Signal... cancelled) {
-        return new DeletionWatch(Signal.any(cancelled), batch -> true)
-                .watch(store, keys.stream().map(KeyRange::of).toList(), revision);
+        List<Watch> watches = keys.stream()
+                .map(key -> Watch.of(KeyRange.of(key)).withOnly(Event.Type.DELETE))
+                .toList();
+        return new DeletionWatch(Signal.any(cancelled), batch -> true).watch(store, watches, revision);
     }
 
-    /** Passes the deletions in a range after a revision to {@code until}, until that returns true. */
-    static Signal start(Store store, KeyRange range, long revision, Predicate<WatchBatch> until, Signal cancelled) {
-        return new DeletionWatch(Signal.any(cancelled), until).watch(store, List.of(range), revision);
+    /** Passes the events after a revision to {@code until}, until that returns true. */
+    static Signal start(Store store, Watch watch, long revision, Predicate<WatchBatch> until, Signal cancelled) {
+        return new DeletionWatch(Signal.any(cancelled), until).watch(store, List.of(watch), revision);
     }
 
-    private Signal watch(Store store, List<KeyRange> ranges, long revision) {
+    private Signal watch(Store store, List<Watch> watches, long revision) {
         try {
-            for (KeyRange range : ranges) {
+            for (Watch watch : watches) {
                 if (!changed.hasFired()) {
-                    Watch watch = Watch.of(range).withOnly(Event.Type.DELETE);
                     changed.onFire(store.watch(watch.withStartRevision(revision + 1), this)::close);
                 }
             }

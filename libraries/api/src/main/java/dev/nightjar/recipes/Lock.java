@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 
 /**
  * A distributed mutex, compatible with {@code etcdctl lock} and etcd's Lock service. Thread-safe.
@@ -91,8 +92,8 @@ public final class Lock {
      * Like {@link #lock}, with a timeout. If the store is slow or unreachable, the call may exceed the timeout by up to
      * three seconds.
      *
-     * <p>If the session has already given up behind the current holder, the attempt joins the queue only when that holder
-     * releases the lock. So a loop of attempts writes nothing while the holder stays the same.
+     * <p>If the session has already timed out behind the current holder, with at least half this timeout, the attempt joins
+     * the queue only when the holder changes. So a loop of attempts writes nothing meanwhile.
      *
      * @param timeout how long to wait for other owners; with zero or less, only a free lock is acquired
      * @return an empty optional if, as far as this client knows, another session or thread still held the lock or was
@@ -103,7 +104,8 @@ public final class Lock {
         if (Thread.interrupted()) {
             throw new InterruptedException();
         }
-        long timeoutNanos = TimeUnit.NANOSECONDS.convert(timeout);
+        long timeoutNanos = Math.max(0, TimeUnit.NANOSECONDS.convert(timeout));
+        long start = session.scheduler().nanoTime();
         Contender contender = start(session, timeoutNanos);
         try {
             return acquire(contender);
@@ -112,8 +114,12 @@ public final class Lock {
             if (supplier == null || !session.wasRevoked() || contender.hasWaited()) {
                 throw e;
             }
-            return acquire(
-                    start(timeoutNanos == Contender.FOREVER ? supplier.get() : supplier.get(timeout), timeoutNanos));
+            if (timeoutNanos == Contender.FOREVER) {
+                return acquire(start(supplier.get(), timeoutNanos));
+            }
+            LongSupplier left =
+                    () -> Math.max(0, timeoutNanos - (session.scheduler().nanoTime() - start));
+            return acquire(start(supplier.get(Duration.ofNanos(left.getAsLong())), left.getAsLong()));
         }
     }
 

@@ -45,13 +45,16 @@ final class LockKeys {
     private final Map<Bytes, List<Claim>> claims = new HashMap<>();
     private final Set<Bytes> suspects = new HashSet<>();
 
-    /** For the locks that the session has last given up on, the token of the holder that it gave up behind. */
-    private final Map<Bytes, Long> stalls = new LinkedHashMap<>();
+    /** The locks that the session has last given up on. */
+    private final Map<Bytes, Stall> stalls = new LinkedHashMap<>();
 
     private long sequence;
 
     /** A contender may write the key once {@code granted} fires, and is only cleaning up once {@code ended} has. */
     record Claim(Bytes key, Signal granted, Signal ended) {}
+
+    /** The token of the holder that an attempt gave up behind, and the longest timeout with which one did. */
+    private record Stall(long holder, long timeoutNanos) {}
 
     LockKeys(AsyncStore store, long leaseId) {
         this.store = store;
@@ -63,9 +66,10 @@ final class LockKeys {
         return ++sequence;
     }
 
-    synchronized void recordStall(Bytes name, long holder) {
-        stalls.remove(name);
-        stalls.put(name, holder);
+    synchronized void recordStall(Bytes name, long holder, long timeoutNanos) {
+        Stall earlier = stalls.remove(name);
+        boolean waitedLonger = earlier != null && earlier.holder() == holder && earlier.timeoutNanos() > timeoutNanos;
+        stalls.put(name, waitedLonger ? earlier : new Stall(holder, timeoutNanos));
         if (stalls.size() > MAX_STALLS) {
             stalls.remove(stalls.keySet().iterator().next());
         }
@@ -75,9 +79,10 @@ final class LockKeys {
         stalls.remove(name);
     }
 
-    /** Returns the recorded token, or 0. */
-    synchronized long stalledBehind(Bytes name) {
-        return stalls.getOrDefault(name, 0L);
+    /** Returns the token of the holder behind which an attempt with at least half this timeout has given up, or 0. */
+    synchronized long stalledBehind(Bytes name, long timeoutNanos) {
+        Stall stall = stalls.get(name);
+        return stall != null && timeoutNanos / 2 <= stall.timeoutNanos() ? stall.holder() : 0;
     }
 
     /** Queues a claim, and returns whether an earlier contender still holds or wants the lock. */

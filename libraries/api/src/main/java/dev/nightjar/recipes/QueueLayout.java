@@ -35,8 +35,8 @@ record QueueLayout(Bytes name) {
     /** Bounds the read within a transaction. If there are more keys, they are scanned. */
     private static final int MAX_KEYS = 1000;
 
-    /** The length of the shortest lease ID that a server generates. */
-    private static final int MIN_GENERATED_DIGITS = 13;
+    /** Nearly all lease IDs that a server generates are this long, and a time in milliseconds is not. */
+    private static final int MIN_GENERATED_DIGITS = 14;
 
     QueueLayout {
         if (name.isEmpty()) {

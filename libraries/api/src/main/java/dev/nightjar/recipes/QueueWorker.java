@@ -17,7 +17,9 @@ import dev.nightjar.Watch;
 import dev.nightjar.WatchBatch;
 import dev.nightjar.WatchListener;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
@@ -29,7 +31,7 @@ import org.slf4j.LoggerFactory;
 /** A worker of a {@link WorkQueue} during one session. It watches only the tickets that are assigned to it. */
 final class QueueWorker<V> {
     private static final Logger LOG = LoggerFactory.getLogger(QueueWorker.class);
-    private static final long DRAIN_SECONDS = 5;
+    private static final long DRAIN_NANOS = TimeUnit.SECONDS.toNanos(5);
     private static final int MAX_REASON_LENGTH = 500;
 
     /** What stays the same from one session to the next. */
@@ -48,6 +50,9 @@ final class QueueWorker<V> {
 
     /** The handlers have been interrupted, so their outcome means nothing. */
     private final Signal aborted = new Signal();
+
+    /** The tickets that a thread is working on. Guarded by this. */
+    private final Set<Ticket> active = new HashSet<>();
 
     QueueWorker(Settings<V> settings, Session session, SessionLoop loop) {
         this.settings = settings;
@@ -84,18 +89,51 @@ final class QueueWorker<V> {
         pool.shutdownNow();
     }
 
-    /** Gives the handlers some time, and returns the remaining items without counting a loss. */
+    /** Gives the handlers some time, and returns each item that none of them has any more, without counting a loss. */
     private void drain() throws InterruptedException {
         pool.shutdown();
-        attempt(view ->
-                view.txn(Op.when(Compare.exists(layout.workers() + name)).then(registration(0))));
-        if (!pool.awaitTermination(DRAIN_SECONDS, TimeUnit.SECONDS)) {
-            abort();
-            boolean unused = pool.awaitTermination(Long.MAX_VALUE, TimeUnit.SECONDS);
+        long deadline = session.scheduler().nanoTime() + DRAIN_NANOS;
+        attempt(view -> {
+            if (!view.txn(Op.when(Compare.exists(layout.workers() + name)).then(registration(0)))
+                    .succeeded()) {
+                abort(); // the dispatcher takes the worker for lost
+            }
+        });
+        while (true) {
+            Set<Ticket> busy = activeTickets();
+            attempt(view -> view.scan(KeyRange.prefix(layout.inbox(name))).stream()
+                    .flatMap(stored -> Ticket.parse(stored).stream())
+                    .filter(ticket -> !busy.contains(ticket))
+                    .forEach(ticket -> view.txn(ticket.moveTo(layout.ready() + ticket.id()))));
+            if (busy.isEmpty()) {
+                return;
+            }
+            awaitHandler(busy, deadline);
         }
-        attempt(view -> view.scan(KeyRange.prefix(layout.inbox(name))).stream()
-                .flatMap(stored -> Ticket.parse(stored).stream())
-                .forEach(ticket -> view.txn(ticket.moveTo(layout.ready() + ticket.id()))));
+    }
+
+    private synchronized Set<Ticket> activeTickets() {
+        return Set.copyOf(active);
+    }
+
+    /** Waits until one of some tickets is no longer active, and interrupts the handlers at the deadline. */
+    private synchronized void awaitHandler(Set<Ticket> busy, long deadlineNanos) throws InterruptedException {
+        while (active.containsAll(busy)) {
+            long left = deadlineNanos - session.scheduler().nanoTime();
+            if (left <= 0 && !aborted.hasFired()) {
+                abort();
+            }
+            TimeUnit.NANOSECONDS.timedWait(this, left > 0 ? left : Long.MAX_VALUE);
+        }
+    }
+
+    private synchronized void setActive(Ticket ticket, boolean isActive) {
+        if (isActive) {
+            active.add(ticket);
+        } else {
+            active.remove(ticket);
+            notifyAll();
+        }
     }
 
     /** If these requests fail, the dispatcher returns the items at the end of the session. */
@@ -111,6 +149,7 @@ final class QueueWorker<V> {
 
     private void process(Ticket ticket) {
         try {
+            setActive(ticket, true); // first, so that a ticket is either seen as active or not started
             if (!stopping.hasFired()) {
                 Result.Txn read = request(Op.when(ticket.guard()).then(Op.get(layout.item(ticket.id()))));
                 if (read.succeeded()) {
@@ -122,6 +161,8 @@ final class QueueWorker<V> {
         } catch (RuntimeException | Error e) {
             stopping.fire(); // the item returns with the end of the session
             throw e;
+        } finally {
+            setActive(ticket, false);
         }
     }
 

@@ -45,7 +45,7 @@ public final class WorkQueue<V> {
     /** The longest delay: ten years. */
     public static final Duration MAX_DELAY = Duration.ofDays(3653);
 
-    /** An item becomes a dead letter when this many workers were lost with it, because it may be what crashes them. */
+    /** An item becomes a dead letter when this many workers were lost with it, because it may be what crashes them. A loss counts for every item that the worker had. */
     public static final int MAX_LOSSES = 5;
 
     /** The largest number of threads of one worker. */
@@ -147,7 +147,7 @@ public final class WorkQueue<V> {
      *
      * @param threads how many items this worker has at a time, from 1 to {@link #MAX_THREADS}
      * @return a handle that stops the worker. Running handlers are interrupted after five seconds, and their items return to
-     *     the queue without using up an attempt. Closing waits up to ten seconds for them, unless a handler closes the handle
+     *     the queue without using up an attempt. Closing waits about ten seconds for them at most, unless a handler closes the handle
      * @throws IllegalArgumentException if {@code threads} is outside its limits
      */
     public WatchListener.Registration work(int threads, RetryPolicy retries, Handler<V> handler) {
@@ -164,6 +164,7 @@ public final class WorkQueue<V> {
         SessionLoop loop = new SessionLoop("worker", store, ttl);
         loop.startBlocking(session -> new QueueWorker<>(settings, session, loop).run());
         return () -> {
+            loop.stopSignal().fire();
             candidacy.close();
             loop.close();
         };

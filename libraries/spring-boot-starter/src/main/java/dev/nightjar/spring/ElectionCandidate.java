@@ -67,10 +67,12 @@ public final class ElectionCandidate implements SmartLifecycle, DisposableBean {
     /** Ends the term, and leaves the election unless the context is closing. */
     @Override
     public void stop() {
+        Leadership current;
         synchronized (this) {
             running = false;
+            current = term;
         }
-        if (!context.isClosed() || !endTerm(STOP_TIMEOUT_NANOS)) {
+        if (!context.isClosed() || !endTerm(current, STOP_TIMEOUT_NANOS)) {
             leave();
         }
     }
@@ -151,23 +153,22 @@ public final class ElectionCandidate implements SmartLifecycle, DisposableBean {
         }
     }
 
-    /** Stops the tasks of the term, and publishes its end. Returns false if there was no term. */
-    private boolean endTerm(long timeoutNanos) {
-        Leadership ended;
+    /** Interrupts the tasks of a term, waits for them for some time, and publishes its end. False if it is not current. */
+    private boolean endTerm(@Nullable Leadership ended, long timeoutNanos) {
         synchronized (this) {
-            ended = term;
+            if (ended == null || !ended.equals(term)) {
+                return false;
+            }
             interruptTasks(ended);
             term = null;
             awaitTasks(timeoutNanos);
         }
-        if (ended != null) {
-            LOG.info("this instance is no longer the leader");
-            context.publishEvent(new LeaderRevokedEvent(ended.token()));
-        }
-        return ended != null;
+        LOG.info("this instance is no longer the leader");
+        context.publishEvent(new LeaderRevokedEvent(ended.token()));
+        return true;
     }
 
-    private void awaitTasks(long timeoutNanos) {
+    private synchronized void awaitTasks(long timeoutNanos) {
         long start = System.nanoTime();
         try {
             while (!Set.of(Thread.currentThread()).containsAll(tasks) && System.nanoTime() - start < timeoutNanos) {
@@ -179,8 +180,11 @@ public final class ElectionCandidate implements SmartLifecycle, DisposableBean {
     }
 
     private final class Listener implements LeaderElection.Listener {
+        private volatile @Nullable Leadership own;
+
         @Override
         public void onElected(Leadership leadership) {
+            own = leadership;
             synchronized (ElectionCandidate.this) {
                 if (!running) {
                     leadership.resign();
@@ -205,7 +209,11 @@ public final class ElectionCandidate implements SmartLifecycle, DisposableBean {
 
         @Override
         public void onRevoked() {
-            boolean unused = endTerm(Long.MAX_VALUE);
+            try {
+                boolean unused = endTerm(own, 0); // after a loss, the listeners cannot wait for a slow job
+            } finally {
+                awaitTasks(Long.MAX_VALUE);
+            }
         }
     }
 }

@@ -63,7 +63,7 @@ final class LeaderJobs implements SmartInitializingSingleton, DisposableBean {
                 context.getBeanProvider(ElectionCandidate.class).getIfAvailable();
         if (found == null) {
             throw new IllegalStateException(
-                    "@LeaderScheduled needs an election: set nightjar.election.name, for example to" + " elections/"
+                    "@LeaderScheduled needs an election: set nightjar.election.name, for example to elections/"
                             + context.getEnvironment().getProperty("spring.application.name", "my-service"));
         }
         found.setEligible(false);

@@ -22,6 +22,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.springframework.boot.availability.AvailabilityChangeEvent;
 import org.springframework.boot.availability.ReadinessState;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.event.EventListener;
 
 @NightjarTest(resetBeforeEach = true)
 @Tag("packaging")
@@ -29,6 +30,7 @@ class LeaderScheduledTest {
     static final class Jobs {
         final List<Leadership> terms = new CopyOnWriteArrayList<>();
         final AtomicInteger interrupts = new AtomicInteger();
+        final AtomicInteger revocations = new AtomicInteger();
         final AtomicInteger failures = new AtomicInteger();
         volatile CompletableFuture<Boolean> mayReturn = CompletableFuture.completedFuture(true);
 
@@ -42,6 +44,11 @@ class LeaderScheduledTest {
                 interrupts.incrementAndGet();
                 var _ = mayReturn.join();
             }
+        }
+
+        @EventListener
+        void count(LeaderRevokedEvent event) {
+            revocations.incrementAndGet();
         }
 
         @LeaderScheduled(cron = "* * * * * *", zone = "UTC")
@@ -69,7 +76,7 @@ class LeaderScheduledTest {
 
                 one.mayReturn = new CompletableFuture<>();
                 AvailabilityChangeEvent.publish(first, ReadinessState.REFUSING_TRAFFIC);
-                Application.eventually().until(() -> one.interrupts.get() == 1);
+                Application.eventually().until(() -> one.interrupts.get() == 1 && one.revocations.get() == 1);
                 assertThat(cluster.get(one.terms.getFirst().key().toString())).isPresent();
                 assertThat(two.terms).isEmpty();
                 assertThat(two.failures).hasValue(0);

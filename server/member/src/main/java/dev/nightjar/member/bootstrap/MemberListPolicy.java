@@ -19,8 +19,8 @@ import java.util.stream.Stream;
  * Decides the leader's next step towards the list of members, as a pure function of what the members report. Immutable.
  *
  * <ul>
- *   <li>Nothing changes until a quorum is available and all running members have the same list. A running member is
- *       therefore removed only after it was restarted with a list that omits it.
+ *   <li>Nothing changes until a quorum is available and all running members have the same list. A member that the
+ *       leader can reach is therefore removed only after it was restarted with a list that omits it.
  *   <li>A member that runs at another address gets that address as its peer URL.
  *   <li>A voter is removed only when every listed member is a voter, so the cluster never becomes smaller than the list.
  *   <li>Unavailable voters are removed first, which cannot reduce the fault tolerance. An available voter is removed only

@@ -103,7 +103,8 @@ public final class MemberListReconciler {
                 .toList();
         if (!list.contains(url) && !urls.isEmpty() && Collections.disjoint(urls, list)) {
             throw new BootstrapException("the list has none of the members " + urls + ", so the listed instances"
-                    + " could form a second cluster. Keep one of the members in the list until the others have joined");
+                    + " could form a second cluster. Keep one of the members in the list until the others have joined."
+                    + " If this host was renamed, start it once DNS has its new name, or set its own entry as self");
         }
     }
 

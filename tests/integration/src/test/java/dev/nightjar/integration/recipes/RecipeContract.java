@@ -202,6 +202,9 @@ abstract class RecipeContract extends WorkRecipeContract {
                 .toList()
                 .forEach(CompletableFuture::join);
         store.put("a/state", "paid");
+        for (int version = 1; version <= 2; version++) {
+            store.put(Op.put("a/1799441831000", "").withLease(session(store).leaseId()));
+        }
         store.put(Op.put("a/cafe", "").withLease(session(store).leaseId()));
         LeaderElection election = new LeaderElection(store, "a", LONG_TTL);
         assertThat(election.leader()).isEmpty();
@@ -231,7 +234,9 @@ abstract class RecipeContract extends WorkRecipeContract {
         List<Lock> others = List.of(lock(store), lock(faulty.store()));
         assertThat(others.get(0).tryLock()).isEmpty();
         assertThat(store.range(KeyRange.all()).revision()).isEqualTo(held.token());
-        assertThat(others.get(1).tryLock(Duration.ofMillis(20))).isEmpty();
+        for (Lock other : others) {
+            assertThat(other.tryLock(Duration.ofMillis(20))).isEmpty();
+        }
         awaitContenders(1);
         long revision = store.range(KeyRange.all()).revision();
 
@@ -241,11 +246,36 @@ abstract class RecipeContract extends WorkRecipeContract {
         }
         assertThat(store.range(KeyRange.all()).revision()).isEqualTo(revision);
 
+        Future<Optional<Ownership>> patient = threads.submit(() -> others.get(0).tryLock(TIMEOUT));
+        awaitContenders(2); // a longer attempt is no repetition
+        held.close();
+        assertThat(get(patient)).isPresent();
+    }
+
+    @Test
+    void repeated_attempt_notices_that_the_waiter_ahead_has_left() throws Exception {
+        ReadWriteLock lock = new ReadWriteLock(session(store), "a");
+        lock.readLock().lock();
+        Future<Ownership> writer = threads.submit(lock.writeLock()::lock);
+        awaitContenders(2);
+        Lock reader = new ReadWriteLock(session(faulty.store()), "a").readLock();
+        assertThat(reader.tryLock(Duration.ofSeconds(1))).isEmpty();
         faulty.once("watch", call -> {
-            held.close();
+            writer.cancel(true);
             return call.get();
         });
-        assertThat(others.get(1).tryLock(TIMEOUT)).isPresent();
+
+        assertThat(reader.tryLock(Duration.ofSeconds(2))).isPresent();
+    }
+
+    @Test
+    void holder_whose_key_is_detached_from_its_lease_loses_the_lock() throws Exception {
+        Ownership held = lock(store).lock();
+
+        store.put(held.key(), Bytes.of("by hand"));
+
+        assertThat(called(held::onLost)).succeedsWithin(TIMEOUT);
+        awaitContenders(0);
     }
 
     @Test

@@ -30,6 +30,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
@@ -248,6 +249,29 @@ abstract class WorkRecipeContract extends MapRecipeContract {
         }
 
         await("the dead letter", () -> queue(store).stats().dead() == 1);
+    }
+
+    @Test
+    @Tag("java-client")
+    void handler_that_ignores_the_stop_keeps_only_its_own_item() throws Exception {
+        WorkQueue<String> queue = queue(store);
+        CompletableFuture<Boolean> unblock = new CompletableFuture<>();
+        var worker = closeLater(queue.work(2, job -> {
+            if (job.value().equals("stubborn")) {
+                var _ = unblock.join();
+            }
+            new CountDownLatch(1).await();
+        }));
+        this.<AutoCloseable>closeLater(() -> unblock.complete(true));
+        List.of("stubborn", "other").forEach(queue::add);
+        await("both items", () -> queue.stats().running() == 2);
+
+        Future<?> closed = threads.submit(worker::close);
+
+        await("the other item", () -> queue.stats().equals(new WorkQueue.Stats(1, 0, 1, 0)));
+        unblock.complete(true);
+        get(closed);
+        await("both items", () -> queue.stats().ready() == 2);
     }
 
     @Test
