@@ -179,11 +179,16 @@ final class QueueWorker<V> {
         } catch (Throwable e) { // an item that overflows the stack should not come back for ever
             failure = e;
         }
-        if (!isActive()) {
+        boolean completed = job != null && job.isCompleted();
+        if (!completed && !isActive()) {
+            LOG.info(
+                    "the item {} of \"{}\" returns to the queue, because its worker has stopped or lost its session",
+                    ticket.id(),
+                    layout.prefix());
             return;
         }
         boolean unused = Thread.interrupted(); // the handler's own interrupt would fail each request
-        if (job == null || !job.isCompleted()) {
+        if (!completed) {
             request(failure == null ? completion : retry(ticket.afterFailure(), failure));
         } else if (failure != null) {
             LOG.warn("the item {} of \"{}\" failed after it was completed", ticket.id(), layout.prefix(), failure);
@@ -198,10 +203,10 @@ final class QueueWorker<V> {
         if (ticket.failures() < settings.retries().maxAttempts()) {
             Duration delay = settings.retries().delayAfter(ticket.failures());
             LOG.warn(
-                    "the item {} of \"{}\" failed, and is retried after {}",
+                    "the item {} of \"{}\" failed, and is retried after {} ms",
                     ticket.id(),
                     layout.prefix(),
-                    delay,
+                    delay.toMillis(),
                     failure);
             return ticket.moveTo(layout.delayed(ticket.id(), delay));
         }

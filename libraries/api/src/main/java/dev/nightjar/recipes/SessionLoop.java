@@ -134,6 +134,11 @@ final class SessionLoop implements WatchListener.Registration {
         stop.fire();
         if (session != null && !threads.contains(Thread.currentThread())) {
             finished.awaitUninterruptibly(SystemScheduler.INSTANCE, CLOSE_TIMEOUT_NANOS);
+            if (!finished.hasFired()) {
+                LOG.warn(
+                        "the {} has not stopped within ten seconds; it keeps its keys until it does, or its lease expires",
+                        role);
+            }
         }
     }
 }

@@ -14,7 +14,6 @@ import dev.nightjar.NightjarException;
 import dev.nightjar.Op;
 import dev.nightjar.Result;
 import dev.nightjar.Store;
-import dev.nightjar.Subscription;
 import dev.nightjar.UnavailableException;
 import dev.nightjar.WatchListener;
 import java.time.Duration;
@@ -49,7 +48,7 @@ public final class TypedMap<V> implements AutoCloseable {
     private final Store store;
     private final String prefix;
     private final Codec<V> codec;
-    private final LocalCache cache;
+    private final CacheLoader loader;
 
     /**
      * A value with its version.
@@ -80,15 +79,15 @@ public final class TypedMap<V> implements AutoCloseable {
         this.store = store;
         this.prefix = prefix;
         this.codec = Objects.requireNonNull(codec, "codec");
-        cache = store.cache(Subscription.prefix(prefix));
+        loader = CacheLoader.start(store, prefix);
     }
 
     /**
-     * Loads a map into memory, and keeps it current until it is closed.
+     * Loads a map into memory, in the background, and keeps it current until it is closed. Until it is loaded, reads wait,
+     * and throw {@link UnavailableException} if the load makes no progress for the request timeout.
      *
      * @param name the prefix of the keys; a final slash is added if it is missing
      * @throws IllegalArgumentException if the name is empty
-     * @throws UnavailableException if the load makes no progress for the request timeout
      */
     public static <V> TypedMap<V> open(Store store, String name, Codec<V> codec) {
         return new TypedMap<>(store, Values.prefix(name), codec);
@@ -96,29 +95,39 @@ public final class TypedMap<V> implements AutoCloseable {
 
     /** Returns the value of a key. */
     public Optional<V> get(String key) {
-        return cache.get(prefix + key).map(this::decode);
+        return loader.await().get(prefix + key).map(this::decode);
     }
 
     /** Returns the value of a key with its revision. */
     public Optional<Entry<V>> entry(String key) {
-        return cache.get(prefix + key).map(stored -> new Entry<>(decode(stored), stored.modRevision()));
+        return loader.await().get(prefix + key).map(stored -> new Entry<>(decode(stored), stored.modRevision()));
     }
 
     /** Returns a copy of all entries at one revision, in the order of the store's keys. */
     public Map<String, V> toMap() {
         Map<String, V> copy = new LinkedHashMap<>();
-        cache.snapshot().entries().forEach((key, stored) -> copy.put(shorten(key), decode(stored)));
+        loader.await().snapshot().entries().forEach((key, stored) -> copy.put(shorten(key), decode(stored)));
         return copy;
     }
 
     /** Returns the number of entries. */
     public int size() {
-        return cache.snapshot().entries().size();
+        return loader.await().snapshot().entries().size();
     }
 
     /** Returns whether the map still follows the store. */
     public LocalCache.State state() {
-        return cache.state();
+        return loader.state();
+    }
+
+    /**
+     * Waits until the map shows every write that any client has completed before this call.
+     *
+     * @throws UnavailableException if the connection is suspended for the request timeout
+     */
+    public void sync() {
+        long revision = store.range(Op.get(prefix).withCountOnly()).revision();
+        var unused = loader.await().awaitRevision(revision);
     }
 
     /** Sets a key, whatever its current value is. */
@@ -160,7 +169,7 @@ public final class TypedMap<V> implements AutoCloseable {
         KeyValue written = AtomicUpdate.update(
                 store,
                 full,
-                () -> cache.get(full),
+                () -> loader.ifLoaded().flatMap(cache -> cache.get(full)),
                 old -> codec.encode(change.apply(old.map(value -> Values.decode(codec, full, value)))),
                 guards);
         awaitCache(written.modRevision());
@@ -176,7 +185,7 @@ public final class TypedMap<V> implements AutoCloseable {
      */
     public WatchListener.Registration addListener(Consumer<Change<V>> listener) {
         Objects.requireNonNull(listener, "listener");
-        return cache.addListener((snapshot, events) -> events.forEach(event -> {
+        return loader.addListener((snapshot, events) -> events.forEach(event -> {
             try {
                 listener.accept(new EventChange(event));
             } catch (RuntimeException e) {
@@ -188,7 +197,7 @@ public final class TypedMap<V> implements AutoCloseable {
     /** Stops following the store, and removes the listeners. The stored entries remain. Idempotent. */
     @Override
     public void close() {
-        cache.close();
+        loader.close();
     }
 
     private boolean write(Op.Txn write, Compare... guards) {
@@ -200,7 +209,7 @@ public final class TypedMap<V> implements AutoCloseable {
     /** Never throws, because the outcome of the write is known. */
     private void awaitCache(long revision) {
         try {
-            var unused = cache.awaitRevision(revision, Duration.ofNanos(Session.GRACE_NANOS));
+            var unused = loader.await().awaitRevision(revision, Duration.ofNanos(Session.GRACE_NANOS));
         } catch (NightjarException e) {
             LOG.warn("the map \"{}\" does not show its last write yet: {}", prefix, e.getMessage());
         }

@@ -17,6 +17,7 @@ import java.lang.annotation.Target;
  *
  * <p>The method takes no parameter, or the {@link Leadership} with which to fence its writes. An exception is logged, and the
  * schedule continues. When the term ends, the method is interrupted, and the instance resigns only after it has returned.
+ * A shutdown waits twenty seconds for that, and then leaves the term to expire.
  *
  * <p>A job starts only while the application is ready to accept traffic. An application with such jobs is a candidate only
  * while it is ready, and resigns after a second of not being ready.

@@ -8,6 +8,8 @@ import dev.nightjar.InvalidRequestException;
 import dev.nightjar.MemberStatus;
 import dev.nightjar.Nightjar;
 import dev.nightjar.NightjarException;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.ZoneOffset;
@@ -122,12 +124,13 @@ final class MemberEndpoints {
         }
 
         @WriteOperation
-        public Map<String, String> save() {
+        public Map<String, String> save() throws IOException {
             if (directory.isBlank()) {
                 String reason = "set " + NightjarEmbeddedProperties.PREFIX + ".snapshot-directory";
                 throw new InvalidEndpointRequestException(reason, reason);
             }
             Path file = Path.of(directory, FILE_NAME.format(Instant.now())).toAbsolutePath();
+            Files.createDirectories(Path.of(directory));
             instance.saveSnapshot(file);
             return Map.of("file", file.toString());
         }

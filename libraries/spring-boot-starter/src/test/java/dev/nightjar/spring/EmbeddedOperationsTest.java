@@ -84,7 +84,8 @@ class EmbeddedOperationsTest {
     }
 
     @Test
-    void shows_the_backup_and_the_metrics_and_saves_a_snapshot(@TempDir Path snapshots) throws JMException {
+    void shows_the_backup_and_the_metrics_and_saves_a_snapshot(@TempDir Path parent) throws JMException {
+        Path snapshots = parent.resolve("not/yet");
         try (var context = run(
                 EXPOSE,
                 "management.endpoint.nightjarsnapshot.access=unrestricted",

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.Compare;
+import dev.nightjar.LocalCache;
 import dev.nightjar.NightjarException;
 import dev.nightjar.Store;
 import dev.nightjar.UnavailableException;
@@ -61,6 +62,38 @@ abstract class MapRecipeContract extends RecipeFixture {
         assertThat(List.of(next(changes), next(changes), next(changes)))
                 .containsExactly("ü/1 1>3", "ü/1 3>5", "ü/1 5>0");
         assertThat(faulty.completed("get") + faulty.completed("range")).isZero();
+    }
+
+    @Test
+    void map_opens_during_an_outage_and_loads_afterwards() throws Exception {
+        store.put("m/k", "1");
+        CompletableFuture<Boolean> recovered = new CompletableFuture<>();
+        this.<AutoCloseable>closeLater(() -> recovered.complete(true));
+        faulty.once("cache", _ -> {
+            faulty.once("cache", call -> recovered.thenApply(_ -> call.get()).join());
+            throw new UnavailableException("no leader", null);
+        });
+        TypedMap<Long> map = map(faulty.store());
+        BlockingQueue<Long> values = new LinkedBlockingQueue<>();
+        map.addListener(change -> change.value().ifPresent(values::add));
+        assertThat(map.state()).isEqualTo(LocalCache.State.RECONNECTING);
+        Future<Optional<Long>> read = threads.submit(() -> {
+            while (true) {
+                try {
+                    return map.get("k");
+                } catch (UnavailableException e) {
+                    assertThat(e).hasMessage("the map \"m/\" is not loaded yet: no leader");
+                }
+            }
+        });
+
+        recovered.complete(true);
+
+        assertThat(next(values)).isOne();
+        assertThat(get(read)).contains(1L);
+        store.put("m/k", "2");
+        map.sync();
+        assertThat(map.get("k")).contains(2L);
     }
 
     @Test
