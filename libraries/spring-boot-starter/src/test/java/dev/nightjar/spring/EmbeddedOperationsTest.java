@@ -120,7 +120,8 @@ class EmbeddedOperationsTest {
                 "spring.jmx.enabled=true",
                 "spring.jmx.unique-names=true",
                 "management.endpoint.nightjarmember.access=unrestricted",
-                "spring.config.import=nightjar:app/")) { // which needs the instances to start together
+                "spring.config.import=nightjar:app/", // which needs the instances to start together
+                "spring.config.on-not-found=ignore")) {
             var first = cluster.instance(0);
             assertThat(health(first)).containsEntry("toleratedFailures", "1").doesNotContainKey("warning");
 
