@@ -9,7 +9,9 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.mvcc.Change;
 import dev.nightjar.mvcc.KvView;
 import dev.nightjar.mvcc.RangeQuery;
-import dev.nightjar.mvcc.RangeResult;
+import dev.nightjar.mvcc.RangeQuery.RevisionFilter;
+import dev.nightjar.mvcc.RangeQuery.SortOrder;
+import dev.nightjar.mvcc.RangeQuery.SortTarget;
 import dev.nightjar.node.ReadPath;
 import dev.nightjar.node.WatchShards;
 import dev.nightjar.node.WritePath;
@@ -33,16 +35,12 @@ import dev.nightjar.state.auth.AuthView;
 import dev.nightjar.state.auth.Caller;
 import io.grpc.Status;
 import java.nio.ByteBuffer;
-import java.util.Comparator;
 import java.util.List;
-import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongFunction;
 import java.util.function.ObjLongConsumer;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -55,7 +53,7 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * <p>Each key ends in the ID of the lease that it is attached to, so a crashed client leaves the queue when its lease
- * expires. A key without a lease is therefore no entry, but data that happens to be stored under the name.
+ * expires.
  */
 public final class LockQueue {
 
@@ -65,12 +63,8 @@ public final class LockQueue {
     /** The TTL of the lease that is granted if the request has none. That lease is never renewed. */
     private static final long DEFAULT_TTL_SECONDS = 60;
 
-    private static final int KEYS_PER_READ = 256;
-
     /** A waiting call holds its name in the request, its key, its queries, its watch and the store's index. */
     static final int NAME_COPIES = 8;
-
-    private static final Comparator<Entry> OLDEST_FIRST = Comparator.comparingLong(Entry::createRevision);
 
     /** A key in the queue. The create revision is 0 for a key that does not exist yet. */
     record Entry(ByteString key, long lease, long createRevision) {
@@ -216,20 +210,22 @@ public final class LockQueue {
     /** Waits for the deletion of each predecessor in turn, like etcd's {@code waitDeletes}. */
     private void awaitHead(UnaryCall call, ByteString name, Entry entry, Runnable onHead) {
         call.onAbort(() -> dequeue(call, entry));
-        Predicate<Entry> isAhead = other -> other.createRevision < entry.createRevision;
-        call.offload(reads.executor(), () -> find(name, isAhead, OLDEST_FIRST.reversed()), found -> {
+        RangeQuery predecessorQuery = allEntries(name)
+                .withFilter(new RevisionFilter(0, 0, 0, entry.createRevision - 1))
+                .withSort(SortTarget.CREATE, SortOrder.DESCEND)
+                .withLimit(1);
+        call.offload(reads.executor(), () -> reads.store().range(predecessorQuery), found -> {
             if (call.isClosed() || !call.reauthorize(readPermission(name))) {
                 return;
             }
-            Entry predecessor = found.entry();
-            if (predecessor == null) {
+            if (found.kvs().isEmpty()) {
                 onHead.run();
                 return;
             }
             Runnable retry = () -> awaitHead(call, name, entry, onHead);
             KeyWatch watch = new KeyWatch(
                     shards, call.raw(), call.caller().user(), () -> true, Change::isDelete, retry, call::finish);
-            watch.start(RangeQuery.of(predecessor.key.toByteArray()), found.revision() + 1);
+            watch.start(RangeQuery.of(found.kvs().getFirst().key()), found.revision() + 1);
             call.onAbort(() -> {
                 watch.close();
                 dequeue(call, entry);
@@ -268,46 +264,9 @@ public final class LockQueue {
     /** Returns the oldest key of a queue, or null if it is empty. */
     @Nullable
     KeyValue head(ByteString name) {
-        while (true) {
-            Entry head = find(name, _ -> true, OLDEST_FIRST).entry();
-            if (head == null) {
-                return null;
-            }
-            KvView stored = first(RangeQuery.of(head.key.toByteArray()));
-            if (stored != null && stored.createRevision() == head.createRevision) {
-                return parse(stored.encoded());
-            }
-        }
-    }
-
-    private record Found(long revision, @Nullable Entry entry) {}
-
-    private record Page(long revision, boolean more, List<Entry> keys) {
-        static Page of(RangeResult read) {
-            return new Page(
-                    read.revision(),
-                    read.more(),
-                    read.kvs().stream()
-                            .map(key -> new Entry(ByteString.copyFrom(key.key()), key.lease(), key.createRevision()))
-                            .toList());
-        }
-    }
-
-    /** Returns the first entry in an order, among those that a filter accepts. May wait for the disk. */
-    private Found find(ByteString name, Predicate<Entry> filter, Comparator<Entry> order) {
-        RangeQuery query = allEntries(name).withLimit(KEYS_PER_READ);
-        Page page = reads.store().range(query, Page::of);
-        long revision = page.revision();
-        Optional<Entry> first = Optional.empty();
-        while (true) {
-            first = Stream.concat(first.stream(), page.keys().stream())
-                    .filter(key -> key.lease != 0 && filter.test(key))
-                    .min(order);
-            if (!page.more()) {
-                return new Found(revision, first.orElse(null));
-            }
-            page = reads.store().range(query.from(page.keys().getLast().key.toByteArray()), Page::of);
-        }
+        KvView head = first(
+                allEntries(name).withSort(SortTarget.CREATE, SortOrder.ASCEND).withLimit(1));
+        return head == null ? null : parse(head.encoded());
     }
 
     static KeyValue parse(ByteBuffer stored) {

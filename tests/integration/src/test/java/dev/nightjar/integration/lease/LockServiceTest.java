@@ -5,8 +5,6 @@
 package dev.nightjar.integration.lease;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.common.util.concurrent.Futures;
 import com.google.common.util.concurrent.ListenableFuture;
@@ -143,24 +141,6 @@ class LockServiceTest {
         KeyValue leader = queue(fresh.api()).getFirst();
         assertThat(leader.getValue().toStringUtf8()).isEqualTo("two");
         assertThat(leader.getLease()).isNotZero();
-    }
-
-    /** etcd takes any key below the name for a contender. */
-    @Test
-    void keys_without_a_lease_are_no_contenders() {
-        assumeTrue(fresh.kind().isNightjar());
-        var _ = fresh.api().putConcurrently(300, i -> ApiClient.putRequest("n/0" + i, ByteString.EMPTY));
-        LeaderRequest request = LeaderRequest.newBuilder().setName(NAME).build();
-        assertThatThrownBy(() -> fresh.api().election().leader(request)).hasMessageContaining("no leader");
-
-        CampaignResponse first = campaign("one");
-        ListenableFuture<LockResponse> waiter = lock(fresh.api());
-        awaitQueue(fresh.api(), 302);
-
-        assertThat(nextValue(fresh.api().election().observe(request))).isEqualTo("one");
-        assertThat(waiter).isNotDone();
-        var _ = fresh.api().delete(first.getLeader().getKey().toStringUtf8());
-        assertThat(waiter).succeedsWithin(TIMEOUT);
     }
 
     private CampaignResponse campaign(String value) {
