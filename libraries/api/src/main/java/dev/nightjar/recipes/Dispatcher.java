@@ -22,6 +22,7 @@ import dev.nightjar.WatchListener;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -33,6 +34,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -51,6 +53,9 @@ final class Dispatcher {
 
     /** Each ticket takes two of the 128 conditions and operations that a transaction may have by default. */
     private static final int MAX_BATCH = 40;
+
+    /** An item with this many losses may be what crashes its workers. */
+    private static final int SUSPECT_LOSSES = 2;
 
     private static final int MAX_PENDING_BATCHES = 16;
 
@@ -138,8 +143,11 @@ final class Dispatcher {
         long now = SystemScheduler.INSTANCE.epochMicros();
         List<Op.Txn> moves = lost.isEmpty() ? assignments(now) : recoveries();
         if (moves.isEmpty()) {
-            List<Backlog.Waiting> next = available.isEmpty() ? List.of() : delayed.first(1);
-            awaitEvents(next.isEmpty() ? Long.MAX_VALUE : Math.min(next.get(0).micros() - now, MAX_WAIT_MICROS));
+            awaitEvents(delayed.first(available.isEmpty() ? 0 : MAX_BATCH).stream()
+                    .filter(item -> item.micros() > now) // one that is due waits for a worker
+                    .findFirst()
+                    .map(item -> Math.min(item.micros() - now, MAX_WAIT_MICROS))
+                    .orElse(Long.MAX_VALUE));
             return;
         }
         Result.Txn result = store.txn(new Op.Txn(
@@ -153,24 +161,40 @@ final class Dispatcher {
         } while (result.succeeded() && revision < result.revision());
     }
 
-    /** Deals the oldest items to the available workers in turn. */
+    /**
+     * Deals the oldest items to the available workers in turn. A worker gets one suspect item at a time, so that the next
+     * crash does not count against the others.
+     */
     private List<Op.Txn> assignments(long now) {
         List<Worker> candidates = available.stream().limit(MAX_BATCH).toList();
         List<Worker> slots = IntStream.range(0, MAX_BATCH)
                 .boxed()
                 .flatMap(round -> candidates.stream().filter(worker -> worker.running.size() + round < worker.capacity))
                 .limit(MAX_BATCH)
-                .toList();
-        List<Backlog.Waiting> items = Stream.concat(
-                        ready.first(slots.size()).stream(),
-                        delayed.first(slots.size()).stream().filter(item -> item.micros() <= now))
+                .collect(Collectors.toCollection(ArrayList::new));
+        int count = slots.isEmpty() ? 0 : slots.size() + MAX_BATCH; // the others can pass suspects that have to wait
+        List<Ticket> tickets = Stream.concat(
+                        ready.first(count).stream(),
+                        delayed.first(count).stream().filter(item -> item.micros() <= now))
                 .sorted(Comparator.comparingLong(Backlog.Waiting::micros))
-                .limit(slots.size())
+                .map(Backlog.Waiting::ticket)
                 .toList();
+        Set<Worker> gotSuspect = new HashSet<>();
         List<Op.Txn> moves = new ArrayList<>();
-        for (int i = 0; i < items.size(); i++) {
-            Ticket ticket = items.get(i).ticket();
-            Worker worker = slots.get(i);
+        for (Ticket ticket : tickets) {
+            Worker worker = slots.stream()
+                    .filter(slot -> !isSuspect(ticket)
+                            || (!gotSuspect.contains(slot)
+                                    && slot.running.values().stream().noneMatch(Dispatcher::isSuspect)))
+                    .findFirst()
+                    .orElse(null);
+            if (worker == null) {
+                continue;
+            }
+            slots.remove(worker);
+            if (isSuspect(ticket)) {
+                gotSuspect.add(worker);
+            }
             Compare registered = Compare.unchanged(Objects.requireNonNull(worker.registration));
             moves.add(new Op.Txn(
                     List.of(ticket.guard(), registered),
@@ -178,6 +202,10 @@ final class Dispatcher {
                     List.of()));
         }
         return moves;
+    }
+
+    private static boolean isSuspect(Ticket ticket) {
+        return ticket.losses() >= SUSPECT_LOSSES;
     }
 
     private List<Op.Txn> recoveries() {

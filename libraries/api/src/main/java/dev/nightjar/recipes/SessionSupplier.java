@@ -101,16 +101,27 @@ public final class SessionSupplier implements Supplier<Session>, AutoCloseable {
         return current;
     }
 
-    /** {@linkplain Session#close Closes} the current session. Idempotent. */
-    @Override
-    public void close() {
+    /**
+     * {@linkplain Session#close Closes} the current session, if any, so that the next call opens a new one. Use it after
+     * revoking the lease by other means, as a test that resets its cluster does.
+     */
+    public void reset() {
         Session last;
         synchronized (this) {
-            closed = true;
             last = current;
+            current = null;
         }
         if (last != null) {
             last.close();
         }
+    }
+
+    /** {@linkplain Session#close Closes} the current session. Idempotent. */
+    @Override
+    public void close() {
+        synchronized (this) {
+            closed = true;
+        }
+        reset();
     }
 }

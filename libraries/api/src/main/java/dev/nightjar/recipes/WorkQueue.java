@@ -45,7 +45,7 @@ public final class WorkQueue<V> {
     /** The longest delay: ten years. */
     public static final Duration MAX_DELAY = Duration.ofDays(3653);
 
-    /** An item becomes a dead letter when this many workers were lost with it, because it may be what crashes them. A loss counts for every item that the worker had. */
+    /** An item becomes a dead letter when this many workers were lost with it, because it may be what crashes them. From its second loss on, it shares no worker with another such item. */
     public static final int MAX_LOSSES = 5;
 
     /** The largest number of threads of one worker. */

@@ -5,19 +5,20 @@
 package dev.nightjar.spring;
 
 import dev.nightjar.junit.internal.LazyBackend;
+import dev.nightjar.recipes.SessionSupplier;
 import java.util.function.Consumer;
-import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationListener;
+import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.event.ApplicationContextEvent;
 import org.springframework.context.event.ContextClosedEvent;
 import org.springframework.context.event.ContextRefreshedEvent;
 
-/** Makes each reset of a test cluster include the live refresh of a context, for as long as the context is open. */
+/** Makes each reset of a test cluster include the live refresh and the session of a context, for as long as the context is open. */
 final class TestClusterResets implements ApplicationListener<ApplicationContextEvent>, Consumer<Runnable> {
-    private final ApplicationContext context;
+    private final ConfigurableApplicationContext context;
     private final LazyBackend backend;
 
-    TestClusterResets(ApplicationContext context, LazyBackend backend) {
+    TestClusterResets(ConfigurableApplicationContext context, LazyBackend backend) {
         this.context = context;
         this.backend = backend;
     }
@@ -47,6 +48,12 @@ final class TestClusterResets implements ApplicationListener<ApplicationContextE
             reset.run();
         } else {
             refresher.refreshAfter(reset);
+        }
+        // A session would notice only at its next renewal that the reset has revoked its lease.
+        for (String name : context.getBeanNamesForType(SessionSupplier.class, false, false)) {
+            if (context.getBeanFactory().getSingleton(name) instanceof SessionSupplier sessions) {
+                sessions.reset();
+            }
         }
     }
 }

@@ -11,6 +11,7 @@ import dev.nightjar.Store;
 import dev.nightjar.junit.NightjarCluster;
 import dev.nightjar.junit.NightjarExtension;
 import dev.nightjar.junit.NightjarTest;
+import dev.nightjar.recipes.SessionSupplier;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.util.List;
@@ -296,6 +297,10 @@ class TestWiringTest {
             Supplier<?> limits = context.getBean("limits", Supplier.class);
             List<Set<String>> changes = context.getBean(Application.class).changes;
             assertThat(limits.get()).isEqualTo("1..0");
+            long lease = context.getBean(SessionSupplier.class).get().leaseId();
+            assertThat(context.getBean(Store.class).lease(lease))
+                    .as("the lease of the session")
+                    .isPresent();
             assertThat(changes).as("refreshes for the unchanged key").noneMatch(names -> names.contains("min"));
             CONTEXTS.put(getClass(), context);
 

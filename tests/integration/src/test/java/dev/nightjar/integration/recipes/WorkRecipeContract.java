@@ -275,6 +275,41 @@ abstract class WorkRecipeContract extends MapRecipeContract {
     }
 
     @Test
+    @Tag("java-client")
+    void item_that_crashes_its_workers_takes_no_other_to_the_dead_letters() {
+        WorkQueue<String> queue = queue(store);
+        String poison = queue.add("poison");
+        queue.add("slow");
+        CountDownLatch finish = new CountDownLatch(1);
+        AtomicInteger deliveries = new AtomicInteger();
+        closeLater(queue.work(2, job -> {
+            if (job.id().equals(poison)) {
+                deliveries.incrementAndGet();
+            }
+            if (!job.value().equals("quick")) {
+                finish.await();
+            }
+        }));
+
+        for (int crash = 1; crash <= WorkQueue.MAX_LOSSES; crash++) {
+            int expected = crash;
+            await("the poison", () -> deliveries.get() == expected);
+            if (crash == WorkQueue.MAX_LOSSES) {
+                String quick = queue.add("quick");
+                await(
+                        "an item that passes the one held back",
+                        () -> queue.item(quick).isEmpty());
+            }
+            revokeWorkers();
+        }
+        await("the dead letter", () -> queue.stats().dead() > 0);
+        finish.countDown();
+
+        await("the slow item", () -> queue.stats().equals(new WorkQueue.Stats(0, 0, 0, 1)));
+        assertThat(queue.deadLetters().map(WorkQueue.DeadLetter::id)).containsExactly(poison);
+    }
+
+    @Test
     void requests_for_an_item_depend_on_neither_the_backlog_nor_the_workers() {
         int items = 2500; // more than the dispatcher keeps in memory
         WorkQueue<String> queue = queue(store);
