@@ -6,8 +6,8 @@ package dev.nightjar;
 
 /**
  * The response is more than the memory of the server or of this JVM can ever hold, so repeating the request does not
- * help. {@linkplain Store#scan(Op.Range) Scan} the range, or ask for fewer entries. <b>The writes of the request have
- * been applied</b>; only their result is lost.
+ * help. {@linkplain Store#scan(Op.Range) Scan} the range, or ask for fewer entries. <b>The request has been
+ * executed</b>, and only its result is lost. So its writes were applied, but for a transaction it is unknown which branch ran.
  *
  * <p>A response may take a sixth of an embedded server's memory budget, or half of a client's maximum heap, and at most
  * 2 GiB. A range that is not in ascending key order must also be sorted in the server's memory.

@@ -14,15 +14,18 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Loads the cache of a {@link TypedMap} in the background, and tries again while the store is unavailable. An application
+ * Loads the cache of a {@link TypedMap} in the background, and tries again until that succeeds. An application
  * that is a member of its own cluster has to start before there can be a quorum. Thread-safe.
  */
 final class CacheLoader implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(CacheLoader.class);
+
+    private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final Store store;
     private final String prefix;
@@ -31,6 +34,9 @@ final class CacheLoader implements AutoCloseable {
 
     /** The current attempt, or the next one. */
     private volatile CompletableFuture<LocalCache> attempt = new CompletableFuture<>();
+
+    /** Confined to the loading thread. */
+    private boolean warned;
 
     private CacheLoader(Store store, String prefix) {
         this.store = Objects.requireNonNull(store, "store");
@@ -46,7 +52,7 @@ final class CacheLoader implements AutoCloseable {
     private void run() {
         try {
             while (!tryLoad()) {
-                if (closed.await(SystemScheduler.INSTANCE, Session.RETRY_NANOS)) {
+                if (closed.await(SystemScheduler.INSTANCE, RETRY_NANOS)) {
                     throw new UnavailableException("the map is closed", null);
                 }
             }
@@ -66,11 +72,14 @@ final class CacheLoader implements AutoCloseable {
             attempt.complete(cache);
             closed.onFire(cache::close);
             return true;
-        } catch (UnavailableException e) {
+        } catch (NightjarException e) {
             if (store.isClosed()) {
                 throw e;
             }
-            LOG.debug("cannot load the map \"{}\" yet", prefix, e);
+            if (!warned) {
+                warned = true;
+                LOG.warn("cannot load the map \"{}\" yet, and keeps trying: {}", prefix, e.getMessage());
+            }
             CompletableFuture<LocalCache> failed = attempt;
             attempt = new CompletableFuture<>();
             failed.completeExceptionally(e);
@@ -81,7 +90,14 @@ final class CacheLoader implements AutoCloseable {
     /** Returns the cache, or waits for one attempt to load it and throws its error. */
     LocalCache await() {
         try {
-            return attempt.get();
+            LocalCache cache = attempt.get();
+            if (cache.state() == LocalCache.State.FAILED && !store.isClosed()) {
+                throw new NightjarException(
+                        "the map \"" + prefix
+                                + "\" no longer follows the store; correct the cause, which was logged, and open it again",
+                        null);
+            }
+            return cache;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new UnavailableException("interrupted while the map \"" + prefix + "\" was loading", e);

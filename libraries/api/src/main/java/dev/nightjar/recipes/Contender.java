@@ -15,6 +15,7 @@ import dev.nightjar.NightjarException;
 import dev.nightjar.NoSpaceException;
 import dev.nightjar.Op;
 import dev.nightjar.OutcomeUnknownException;
+import dev.nightjar.ResponseTooLargeException;
 import dev.nightjar.Result;
 import dev.nightjar.Store;
 import dev.nightjar.UnavailableException;
@@ -238,7 +239,9 @@ final class Contender {
             denied = false;
             return new Step(changed, this::step);
         } catch (NightjarException e) {
-            if (e instanceof OutcomeUnknownException || e instanceof NoSpaceException) {
+            if (e instanceof OutcomeUnknownException
+                    || e instanceof NoSpaceException
+                    || e instanceof ResponseTooLargeException) {
                 suspectKey(); // etcd applies the write that exceeds its quota
             }
             if (!acquired && !(e instanceof UnavailableException || e instanceof CompactedException)) {
@@ -369,8 +372,12 @@ final class Contender {
         }
         long since = heldAt;
         heldAt = 0;
+        // A key that is written without its lease is no contender any more, and a waiter does not watch for that.
+        if (hasWaited() && store.get(key).filter(entry -> entry.leaseId() != 0).isEmpty()) {
+            lose();
+            return ended;
+        }
         Predicate<WatchBatch> untilLost = batch -> {
-            // A key that is written without its lease is no contender any more, just like a deleted one.
             if (batch.events().stream().anyMatch(event -> event.entry().leaseId() == 0)) {
                 lose();
             }

@@ -45,6 +45,8 @@ final class QueueWorker<V> {
     private final String name;
     private final ExecutorService pool;
 
+    private final Signal closing;
+
     /** No further handler is started. */
     private final Signal stopping;
 
@@ -61,10 +63,11 @@ final class QueueWorker<V> {
         store = session.store();
         name = WorkLayout.hex(session.leaseId());
         pool = Executors.newFixedThreadPool(settings.threads(), loop::newThread);
-        stopping = Signal.any(session.ended(), loop.stopSignal());
+        closing = loop.stopSignal();
+        stopping = Signal.any(session.ended(), closing);
     }
 
-    /** Returns when the worker has to stop, and all its handlers have returned. */
+    /** Returns when the worker has to stop, and its handlers have returned or are given up. */
     void run() throws InterruptedException {
         session.ended().onFire(this::abort);
         Op.Put registration = registration(settings.threads());
@@ -84,18 +87,19 @@ final class QueueWorker<V> {
         return Op.put(layout.workers() + name, Integer.toString(capacity)).withLease(session.leaseId());
     }
 
-    private void abort() {
+    private synchronized void abort() {
         aborted.fire();
         pool.shutdownNow();
+        notifyAll();
     }
 
     /** Gives the handlers some time, and returns each item that none of them has any more, without counting a loss. */
     private void drain() throws InterruptedException {
         pool.shutdown();
         long deadline = session.scheduler().nanoTime() + DRAIN_NANOS;
+        Op.Txn ifRegistered = Op.when(Compare.exists(layout.workers() + name));
         attempt(view -> {
-            if (!view.txn(Op.when(Compare.exists(layout.workers() + name)).then(registration(0)))
-                    .succeeded()) {
+            if (!view.txn(ifRegistered.then(registration(0))).succeeded()) {
                 abort(); // the dispatcher takes the worker for lost
             }
         });
@@ -104,11 +108,10 @@ final class QueueWorker<V> {
             attempt(view -> view.scan(KeyRange.prefix(layout.inbox(name))).stream()
                     .flatMap(stored -> Ticket.parse(stored).stream())
                     .filter(ticket -> !busy.contains(ticket))
-                    .forEach(ticket -> view.txn(ticket.moveTo(layout.ready() + ticket.id()))));
-            if (busy.isEmpty()) {
+                    .forEach(ticket -> view.txn(ifRegistered.then(ticket.moveTo(layout.ready() + ticket.id())))));
+            if (busy.isEmpty() || !awaitHandler(busy, deadline)) {
                 return;
             }
-            awaitHandler(busy, deadline);
         }
     }
 
@@ -116,15 +119,22 @@ final class QueueWorker<V> {
         return Set.copyOf(active);
     }
 
-    /** Waits until one of some tickets is no longer active, and interrupts the handlers at the deadline. */
-    private synchronized void awaitHandler(Set<Ticket> busy, long deadlineNanos) throws InterruptedException {
+    /**
+     * Waits until one of some tickets is no longer active, and interrupts the handlers at the deadline. Returns false if
+     * waiting is pointless: the session has ended, or a handler that ignores the interrupt keeps the worker from restarting.
+     */
+    private synchronized boolean awaitHandler(Set<Ticket> busy, long deadlineNanos) throws InterruptedException {
         while (active.containsAll(busy)) {
             long left = deadlineNanos - session.scheduler().nanoTime();
+            if (session.ended().hasFired() || (left <= -DRAIN_NANOS && !closing.hasFired())) {
+                return false;
+            }
             if (left <= 0 && !aborted.hasFired()) {
                 abort();
             }
-            TimeUnit.NANOSECONDS.timedWait(this, left > 0 ? left : Long.MAX_VALUE);
+            TimeUnit.NANOSECONDS.timedWait(this, left > 0 ? left : DRAIN_NANOS);
         }
+        return true;
     }
 
     private synchronized void setActive(Ticket ticket, boolean isActive) {

@@ -8,7 +8,8 @@ package dev.nightjar.recipes;
  * A fair lock for many readers or one writer. Both sides are {@link Lock}s, and behave like any other when the connection
  * is suspended or the session is lost. Thread-safe.
  *
- * <p>Readers and writers share one queue, so a waiting writer holds back later readers. The lock is <b>not reentrant</b>,
+ * <p>Readers and writers share one queue, so a writer in it holds back later readers; see {@link Lock#tryLock(java.time.Duration)}
+ * for the attempts that stay outside. The lock is <b>not reentrant</b>,
  * and can be neither upgraded nor downgraded: a holder that asks again may wait for itself. A {@link Lock} with the same
  * name counts as a writer.
  */

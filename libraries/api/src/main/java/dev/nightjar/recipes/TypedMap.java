@@ -40,6 +40,8 @@ import org.slf4j.LoggerFactory;
  * <p><b>Suspended connection.</b> Reads return the last known contents, which may lack a write that was acknowledged
  * just before. The map has no session, so its entries outlive the process.
  *
+ * <p><b>Lost access.</b> If the user may no longer read the keys, the map has {@linkplain #state failed}, and reads throw.
+ *
  * @param <V> the type of the values
  */
 public final class TypedMap<V> implements AutoCloseable {
@@ -178,7 +180,8 @@ public final class TypedMap<V> implements AutoCloseable {
 
     /**
      * Reports each current entry as added, and then every change, as a {@link LocalCache.Listener} receives them. Calls
-     * do not overlap, and may block and use the map. If one throws, that is logged and the next change is reported.
+     * do not overlap, and may block and use the map. If one throws, that is logged and the next change is reported. A
+     * {@linkplain dev.nightjar.StoreObserver#captureContext context} is captured only if the map is already loaded.
      *
      * @return a handle that removes the listener
      * @throws IllegalStateException if the map is closed
@@ -188,7 +191,7 @@ public final class TypedMap<V> implements AutoCloseable {
         return loader.addListener((snapshot, events) -> events.forEach(event -> {
             try {
                 listener.accept(new EventChange(event));
-            } catch (RuntimeException e) {
+            } catch (Throwable e) { // other JVM languages throw checked exceptions here
                 LOG.error("a listener failed on the change of \"{}\"", event.key(), e);
             }
         }));

@@ -36,7 +36,7 @@ import java.util.stream.Stream;
  * <p><b>Suspended connection.</b> Handlers continue, and their results are recorded afterwards.
  *
  * <p><b>Lost session.</b> The worker's handlers are interrupted, and its items return to the queue when its lease ends. The
- * worker continues with a new session once they have returned. If the elected process crashes, no items are assigned until
+ * worker continues with a new session, even if a handler ignores the interrupt. If the elected process crashes, no items are assigned until
  * its session has expired.
  *
  * @param <V> the type of the items

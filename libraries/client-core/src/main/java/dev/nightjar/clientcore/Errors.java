@@ -202,10 +202,12 @@ public final class Errors {
         return isRefusal(status) ? new InvalidRequestException(text) : new NightjarException(text, status.getCause());
     }
 
-    /** Only a request that has succeeded has a large response, so a write is known to have been applied. */
+    /** Only a request that has succeeded has a large response, so a write is known to have been executed. */
     static ResponseTooLargeException responseTooLarge(Status status, boolean write) {
         String text = text(status);
-        return new ResponseTooLargeException((write ? "the request was applied, but its result is lost: " : "")
+        return new ResponseTooLargeException((write
+                        ? "the request was executed, but its result, including whether its conditions held, is lost: "
+                        : "")
                 + text
                 + (text.contains(ABOVE_CLIENT_LIMIT) ? " (a response may take half of the heap)" : "")
                 + "; read fewer entries at a time, with a scan or a limit, or add memory");

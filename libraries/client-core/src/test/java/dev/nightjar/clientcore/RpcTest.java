@@ -84,7 +84,7 @@ class RpcTest {
         member.fail(1, Status.RESOURCE_EXHAUSTED.withDescription("grpc: " + text + "(2147483648 vs. 2147483647)"));
         assertThatThrownBy(() -> rpc.call(WRITE))
                 .isInstanceOf(ResponseTooLargeException.class)
-                .hasMessageContaining("applied");
+                .hasMessageContaining("executed");
     }
 
     @Test

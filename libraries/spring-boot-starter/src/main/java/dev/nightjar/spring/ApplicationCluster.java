@@ -65,6 +65,7 @@ public final class ApplicationCluster implements AutoCloseable {
                 "nightjar.ssl.bundle", "",
                 "nightjar.embedded.enabled", "true",
                 "nightjar.embedded.allow-plaintext", "true",
+                "nightjar.embedded.flags.backup-url", "",
                 "nightjar.embedded.members", String.join(",", members)));
         for (String override : overrides) {
             String[] parts = override.split("=", 2);

@@ -72,8 +72,26 @@ public final class ElectionCandidate implements SmartLifecycle, DisposableBean {
             running = false;
             current = term;
         }
-        if (!context.isClosed() || !endTerm(current, STOP_TIMEOUT_NANOS)) {
+        if (current != null && context.isClosed() && endTerm(current, STOP_TIMEOUT_NANOS)) {
+            publishEndWithinTimeout(current);
+        } else {
             leave();
+        }
+    }
+
+    /** A listener that hangs must not keep the context open, and with it the leadership. */
+    private void publishEndWithinTimeout(Leadership ended) {
+        Thread publisher = new Thread(() -> publishEnd(ended), "nightjar-leader-revoked");
+        publisher.setDaemon(true);
+        publisher.setUncaughtExceptionHandler((thread, e) -> LOG.error("a listener of LeaderRevokedEvent failed", e));
+        publisher.start();
+        try {
+            TimeUnit.NANOSECONDS.timedJoin(publisher, STOP_TIMEOUT_NANOS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        if (publisher.isAlive()) {
+            LOG.warn("the shutdown continues although a listener of LeaderRevokedEvent has not returned");
         }
     }
 
@@ -153,19 +171,20 @@ public final class ElectionCandidate implements SmartLifecycle, DisposableBean {
         }
     }
 
-    /** Interrupts the tasks of a term, waits for them for some time, and publishes its end. False if it is not current. */
-    private boolean endTerm(@Nullable Leadership ended, long timeoutNanos) {
-        synchronized (this) {
-            if (ended == null || !ended.equals(term)) {
-                return false;
-            }
-            interruptTasks(ended);
-            term = null;
-            awaitTasks(timeoutNanos);
+    /** Interrupts the tasks of a term, and waits for them for some time. Returns false if the term is not current. */
+    private synchronized boolean endTerm(Leadership ended, long timeoutNanos) {
+        if (!ended.equals(term)) {
+            return false;
         }
+        interruptTasks(ended);
+        term = null;
+        awaitTasks(timeoutNanos);
+        return true;
+    }
+
+    private void publishEnd(Leadership ended) {
         LOG.info("this instance is no longer the leader");
         context.publishEvent(new LeaderRevokedEvent(ended.token()));
-        return true;
     }
 
     private synchronized void awaitTasks(long timeoutNanos) {
@@ -210,7 +229,10 @@ public final class ElectionCandidate implements SmartLifecycle, DisposableBean {
         @Override
         public void onRevoked() {
             try {
-                boolean unused = endTerm(own, 0); // after a loss, the listeners cannot wait for a slow job
+                Leadership ended = Objects.requireNonNull(own);
+                if (endTerm(ended, 0)) { // after a loss, the listeners cannot wait for a slow job
+                    publishEnd(ended);
+                }
             } finally {
                 awaitTasks(Long.MAX_VALUE);
             }

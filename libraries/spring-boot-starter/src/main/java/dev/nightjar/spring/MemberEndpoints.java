@@ -132,7 +132,10 @@ final class MemberEndpoints {
             Path file = Path.of(directory, FILE_NAME.format(Instant.now())).toAbsolutePath();
             Files.createDirectories(Path.of(directory));
             instance.saveSnapshot(file);
-            return Map.of("file", file.toString());
+            return instance.unavailableReason()
+                    .map(reason -> Map.of(
+                            "file", file.toString(), "warning", "the snapshot may lack recent writes: " + reason))
+                    .orElse(Map.of("file", file.toString()));
         }
     }
 }

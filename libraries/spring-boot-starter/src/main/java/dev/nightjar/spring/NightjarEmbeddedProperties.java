@@ -6,6 +6,7 @@ package dev.nightjar.spring;
 
 import dev.nightjar.Nightjar;
 import java.nio.file.Path;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -25,7 +26,7 @@ import org.springframework.boot.ssl.SslBundle;
  * @param members Addresses of the members, as host or host:port. Without them, this instance is a single member.
  * @param self Address of this instance, if it cannot be detected from the host's name and addresses.
  * @param allowPlaintext Whether the members may run without nightjar.ssl.bundle.
- * @param snapshotDirectory Existing directory into which the Actuator endpoint nightjarsnapshot writes.
+ * @param snapshotDirectory Directory into which the Actuator endpoint nightjarsnapshot writes.
  * @param flags Server flags by name, such as memory-budget-bytes.
  */
 @ConfigurationProperties(NightjarEmbeddedProperties.PREFIX)
@@ -111,8 +112,11 @@ public record NightjarEmbeddedProperties(
             pem.update(bundle, bundles.apply(bundle));
             builder.peerTls(pem::identity, pem::trusted);
         }
-        // The underscores of an environment variable become dots.
-        flags.forEach((name, value) -> builder.flag(name.replace('.', '-'), value));
+        // The underscores of an environment variable become dots. Of two spellings, the first is from the overriding
+        // source.
+        Map<String, String> named = new LinkedHashMap<>();
+        flags.forEach((name, value) -> named.putIfAbsent(name.replace('.', '-'), value));
+        named.forEach(builder::flag);
         return builder.start();
     }
 

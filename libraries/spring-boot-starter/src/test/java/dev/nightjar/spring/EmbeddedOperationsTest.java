@@ -13,6 +13,8 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.nightjar.Nightjar;
 import dev.nightjar.Store;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
@@ -81,6 +83,20 @@ class EmbeddedOperationsTest {
                     .map(JmxOperation::getName);
             assertThat(String.join(" ", operations.sorted().toList())).isEqualTo(expected);
         }
+    }
+
+    @Test
+    void test_cluster_leaves_the_backup_of_the_application_alone() throws IOException {
+        Path archive = directory.resolve("production");
+        Path config = Files.writeString(
+                directory.resolve("production.properties"), // named as by an environment variable
+                "nightjar.embedded.flags.backup.url=" + archive.toUri());
+
+        try (var cluster = ApplicationCluster.start(Application.class, 1, "spring.config.import=" + config.toUri())) {
+            cluster.instance(0).getBean(Store.class).put("a", "1");
+        }
+
+        assertThat(archive).doesNotExist();
     }
 
     @Test

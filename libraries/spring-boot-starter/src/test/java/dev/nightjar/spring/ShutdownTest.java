@@ -116,6 +116,28 @@ class ShutdownTest {
         assertThat(cluster.getPrefix("/locks/")).isEmpty();
     }
 
+    @Test
+    void listener_that_hangs_does_not_keep_the_leadership(NightjarCluster cluster) {
+        CompletableFuture<Boolean> unblock = new CompletableFuture<>();
+        var context = Application.run(cluster, "--nightjar.election.name=jobs");
+        context.addApplicationListener(event -> {
+            if (event instanceof PayloadApplicationEvent<?> it && it.getPayload() instanceof LeaderRevokedEvent) {
+                var _ = unblock.join();
+            }
+        });
+        Application.eventually()
+                .until(() ->
+                        context.getBean(ElectionCandidate.class).leadership().isPresent());
+
+        try {
+            assertThat(CompletableFuture.runAsync(context::close)).succeedsWithin(TIMEOUT.dividedBy(2));
+        } finally {
+            unblock.complete(true);
+        }
+
+        assertThat(cluster.getPrefix("jobs/")).isEmpty();
+    }
+
     private static boolean passes(Store store, Ownership held) {
         return store.txn(Op.when(held.guard()).then(Op.put("result", ""))).succeeded();
     }

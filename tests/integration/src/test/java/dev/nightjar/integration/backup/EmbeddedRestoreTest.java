@@ -69,7 +69,6 @@ class EmbeddedRestoreTest {
                 .collect(Collectors.joining(","));
         for (String member : members) {
             var _ = Snapshots.runNightjar(
-                    "snapshot",
                     "restore",
                     snapshot.toString(),
                     "--data-dir=" + directory.resolve("new").resolve(name(member)),

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.AuthException;
 import dev.nightjar.KeyRange;
+import dev.nightjar.LocalCache;
 import dev.nightjar.Store;
 import dev.nightjar.UnavailableException;
 import dev.nightjar.client.NightjarClient;
@@ -20,6 +21,8 @@ import dev.nightjar.integration.driver.ServerUnderTest;
 import dev.nightjar.proto.authpb.Permission;
 import dev.nightjar.proto.etcdserverpb.AuthRoleDeleteRequest;
 import dev.nightjar.proto.etcdserverpb.AuthUserChangePasswordRequest;
+import dev.nightjar.proto.etcdserverpb.AuthUserGrantRoleRequest;
+import dev.nightjar.recipes.Codec;
 import dev.nightjar.recipes.LeaderElection;
 import dev.nightjar.recipes.Leadership;
 import dev.nightjar.recipes.Lock;
@@ -27,6 +30,7 @@ import dev.nightjar.recipes.Ownership;
 import dev.nightjar.recipes.ServiceInstance;
 import dev.nightjar.recipes.ServiceRegistry;
 import dev.nightjar.recipes.Session;
+import dev.nightjar.recipes.TypedMap;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -133,6 +137,38 @@ class ClientRecipesTest extends RemoteRecipeContract {
             assertThat(ownership.isHeld()).isFalse();
             assertThat(ownership.failure().orElseThrow()).hasMessageContaining("permission denied");
         }
+    }
+
+    @Test
+    void map_loads_once_it_is_permitted_and_serves_nothing_after_the_permission_is_gone(@TempDir Path directory)
+            throws Exception {
+        ServerUnderTest secured = closeLater(ServerKind.NIGHTJAR.newServer(directory, List.of()));
+        secured.start();
+        ApiClient api = closeLater(new ApiClient(secured.endpoint()));
+        api.put("m/k", "v");
+        Accounts.addRole(api, "maps", Permission.Type.READ, "m", "n");
+        Accounts.addUser(api, "u");
+        ApiClient admin = Accounts.enable(api);
+        Store view = closeLater(NightjarClient.builder()
+                        .endpoints(secured.endpoint())
+                        .login("u", "u")
+                        .build())
+                .store();
+        TypedMap<String> map = closeLater(TypedMap.open(view, "m", Codec.STRING));
+        assertThatThrownBy(() -> map.get("k")).isInstanceOf(AuthException.class);
+
+        var _ = admin.auth()
+                .userGrantRole(AuthUserGrantRoleRequest.newBuilder()
+                        .setUser("u")
+                        .setRole("maps")
+                        .build());
+        await("the load", () -> map.state() == LocalCache.State.CONNECTED);
+        assertThat(map.get("k")).contains("v");
+
+        var _ = admin.auth()
+                .roleDelete(AuthRoleDeleteRequest.newBuilder().setRole("maps").build());
+        await("the failure", () -> map.state() == LocalCache.State.FAILED);
+        assertThatThrownBy(() -> map.get("k")).hasMessageContaining("no longer follows the store");
     }
 
     @Test

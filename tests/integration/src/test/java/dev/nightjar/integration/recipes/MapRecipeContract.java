@@ -102,7 +102,10 @@ abstract class MapRecipeContract extends RecipeFixture {
         store.put("m/b", " 2\r\n");
         TypedMap<Long> map = map(store);
         BlockingQueue<Long> values = new LinkedBlockingQueue<>();
-        map.addListener(change -> change.value().ifPresent(values::add));
+        map.addListener(change -> {
+            change.value().ifPresent(values::add);
+            throw new AssertionError("expected by the test");
+        });
 
         assertThatThrownBy(() -> map.get("a"))
                 .isExactlyInstanceOf(NightjarException.class)

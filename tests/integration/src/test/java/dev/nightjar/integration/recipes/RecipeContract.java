@@ -272,9 +272,14 @@ abstract class RecipeContract extends WorkRecipeContract {
     void holder_whose_key_is_detached_from_its_lease_loses_the_lock() throws Exception {
         Ownership held = lock(store).lock();
 
+        Session session = session(store);
+        Future<Ownership> waiter = threads.submit(new Lock(session, "a")::lock);
+        awaitContenders(2);
+        store.put("a/" + Long.toHexString(session.leaseId()), "by hand");
         store.put(held.key(), Bytes.of("by hand"));
 
         assertThat(called(held::onLost)).succeedsWithin(TIMEOUT);
+        assertThat(called(get(waiter)::onLost)).succeedsWithin(TIMEOUT);
         awaitContenders(0);
     }
 

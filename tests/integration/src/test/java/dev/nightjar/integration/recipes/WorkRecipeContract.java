@@ -310,6 +310,26 @@ abstract class WorkRecipeContract extends MapRecipeContract {
     }
 
     @Test
+    @Tag("java-client")
+    void worker_continues_after_a_lost_session_although_a_handler_hangs() {
+        WorkQueue<String> queue = queue(store);
+        CompletableFuture<Boolean> started = new CompletableFuture<>();
+        CompletableFuture<Boolean> unblock = new CompletableFuture<>();
+        closeLater(queue.work(1, _ -> {
+            if (started.complete(true)) {
+                var _ = unblock.join();
+            }
+        }));
+        this.<AutoCloseable>closeLater(() -> unblock.complete(true));
+        queue.add("item");
+        await("the handler", started::isDone);
+
+        revokeWorkers();
+
+        awaitEmpty(queue);
+    }
+
+    @Test
     void requests_for_an_item_depend_on_neither_the_backlog_nor_the_workers() {
         int items = 2500; // more than the dispatcher keeps in memory
         WorkQueue<String> queue = queue(store);

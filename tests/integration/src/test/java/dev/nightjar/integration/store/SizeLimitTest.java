@@ -64,7 +64,7 @@ class SizeLimitTest {
             assertTooLarge(() -> store.range(KEYS), "" + LIMIT_BYTES, "memory budget", "scan");
             assertThatThrownBy(() -> store.txn(Op.when().then(Op.range(KEYS))))
                     .isInstanceOf(ResponseTooLargeException.class)
-                    .hasMessageNotContaining("applied");
+                    .hasMessageNotContaining("executed");
             assertThatThrownBy(store.async().range(Op.range(KEYS))::join)
                     .hasCauseInstanceOf(ResponseTooLargeException.class);
             assertThat(store.scan(KEYS)).hasSize(8);
@@ -73,7 +73,7 @@ class SizeLimitTest {
     }
 
     @Test
-    void embedded_write_with_too_large_a_result_says_that_it_was_applied() {
+    void embedded_write_with_too_large_a_result_says_that_it_was_executed() {
         try (Backend server = new Backend(Backend.Kind.EMBEDDED, BUDGET)) {
             Store store = server.store();
             fill(store);
@@ -83,9 +83,9 @@ class SizeLimitTest {
                     Recorder.subscribe(store, Watch.of(KEYS).withPrevious()).request(Long.MAX_VALUE);
 
             assertTooLarge(
-                    () -> store.txn(Op.when().then(Op.put("a/last", "x".repeat(1000)), Op.range(KEYS))), "applied");
+                    () -> store.txn(Op.when().then(Op.put("a/last", "x".repeat(1000)), Op.range(KEYS))), "executed");
             assertThat(store.get("a/last")).isPresent();
-            assertTooLarge(() -> store.delete(Op.delete(KEYS).withPrevious()), "applied");
+            assertTooLarge(() -> store.delete(Op.delete(KEYS).withPrevious()), "executed");
             assertThat(store.range(KEYS).entries()).isEmpty();
 
             assertThat(watch.error.join())
@@ -162,7 +162,7 @@ class SizeLimitTest {
                 Op.Range sorted = Op.range(KEYS).withAscending(Op.Range.Sort.VERSION);
 
                 assertTooLarge(() -> store.range(sorted), "sorting", "limit");
-                assertTooLarge(() -> store.txn(Op.when().then(Op.put("b", ""), sorted)), "sorting", "applied");
+                assertTooLarge(() -> store.txn(Op.when().then(Op.put("b", ""), sorted)), "sorting", "executed");
                 assertThat(store.get("b")).isPresent();
                 assertThat(store.range(sorted.withLimit(10)).entries()).hasSize(10);
             }
@@ -182,7 +182,7 @@ class SizeLimitTest {
                 assertThat(store.range(Op.range(KEYS).withLimit(10)).entries()).hasSize(10);
                 assertTooLarge(() -> store.range(KEYS), "half of the heap", "scan");
                 assertThat(store.scan(KEYS)).hasSize(40);
-                assertTooLarge(() -> store.delete(Op.delete(KEYS).withPrevious()), "applied");
+                assertTooLarge(() -> store.delete(Op.delete(KEYS).withPrevious()), "executed");
                 assertThat(store.range(KEYS).entries()).isEmpty();
             }
         }
