@@ -256,7 +256,9 @@ abstract class WorkRecipeContract extends MapRecipeContract {
     void handler_that_ignores_the_stop_keeps_only_its_own_item() throws Exception {
         WorkQueue<String> queue = queue(store);
         CompletableFuture<Boolean> unblock = new CompletableFuture<>();
+        AtomicInteger started = new AtomicInteger();
         var worker = closeLater(queue.work(2, job -> {
+            started.incrementAndGet();
             if (job.value().equals("stubborn")) {
                 var _ = unblock.join();
             }
@@ -264,7 +266,7 @@ abstract class WorkRecipeContract extends MapRecipeContract {
         }));
         this.<AutoCloseable>closeLater(() -> unblock.complete(true));
         List.of("stubborn", "other").forEach(queue::add);
-        await("both items", () -> queue.stats().running() == 2);
+        await("both handlers", () -> started.get() == 2);
 
         Future<?> closed = threads.submit(worker::close);
 
