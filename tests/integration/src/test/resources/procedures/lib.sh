@@ -144,7 +144,8 @@ populate() {
 key_state() {
   revision
   etcdctl endpoint hashkv -w json | grep -oE '"hash":[0-9]+'
-  etcdctl get '' --prefix | cksum
+  # This command of etcdctl ignores the variable, and rejects the flag beside it.
+  env -u ETCDCTL_COMMAND_TIMEOUT etcdctl --command-timeout=30s get '' --prefix | cksum
 }
 
 # Prints what populate has written.
