@@ -178,11 +178,11 @@ public interface Store {
      * <p>Unlike a watch, a subscription does not fail if history that it needs has been compacted: it starts again with
      * a new snapshot. Threads, backpressure and failover are as described for {@link #watch(Watch)}.
      *
-     * <p>With etcd, the client lists and watches the ranges instead. Messages may then exceed 1 MiB, events have no
+     * <p>With etcd, the client lists and watches the ranges instead, and filters the literal prefix of a pattern. Messages may then exceed 1 MiB, events have no
      * times and authors, and a revoked permission is noticed only on reconnecting.
      *
      * @return a cold publisher that never completes normally. It fails with {@link AuthException} if the user lacks or
-     *     loses permission to read one of the ranges, {@link InvalidRequestException} if a range is malformed,
+     *     loses permission to read one of the ranges, {@link InvalidRequestException} if a range or pattern is malformed,
      *     {@link ResponseTooLargeException} if a single entry is too large, or {@link UnavailableException}, after which
      *     the subscriber can {@linkplain Subscription#withResumeToken resume}
      */
@@ -191,10 +191,10 @@ public interface Store {
     /**
      * Loads key ranges into a cache that stays current until it is closed. Returns once the cache is loaded.
      *
-     * @param subscription the ranges, whether to omit values, and whether events have times and authors; the cache
+     * @param subscription the keys, whether to omit values, and whether events have times and authors; the cache
      *     chooses its own bookmark interval, and always provides previous entries
      * @throws IllegalArgumentException if the subscription has a resume token
-     * @throws InvalidRequestException if a range is malformed
+     * @throws InvalidRequestException if a range or pattern is malformed
      * @throws UnavailableException if the load makes no progress for the {@linkplain #withTimeout
      *     request timeout}; the whole load may take longer
      */

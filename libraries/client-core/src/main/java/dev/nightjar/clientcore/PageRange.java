@@ -48,6 +48,16 @@ public final class PageRange {
         return key;
     }
 
+    /** Returns this page from a key on that is not below {@link #key}, or null if that is beyond the range. */
+    public @Nullable PageRange from(ByteString first) {
+        return isInRange(first) ? new PageRange(first, rangeEnd, Math.min(prefixLength, first.size()), step) : null;
+    }
+
+    private boolean isInRange(ByteString candidate) {
+        return rangeEnd.equals(ZERO)
+                || ByteString.unsignedLexicographicalComparator().compare(candidate, rangeEnd) < 0;
+    }
+
     /** Returns the end to request, which is never beyond the end of the range. */
     public ByteString end() {
         int length = prefixLength;
@@ -60,10 +70,7 @@ public final class PageRange {
         byte[] bytes = key.substring(0, length).toByteArray();
         bytes[length - 1]++;
         ByteString end = ByteString.copyFrom(bytes);
-        return rangeEnd.equals(ZERO)
-                        || ByteString.unsignedLexicographicalComparator().compare(end, rangeEnd) < 0
-                ? end
-                : rangeEnd;
+        return isInRange(end) ? end : rangeEnd;
     }
 
     /**

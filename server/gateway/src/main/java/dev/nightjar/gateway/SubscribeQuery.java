@@ -55,8 +55,8 @@ record SubscribeQuery(SubscribeRequest request, BytesEncoding encoding, String t
                 parser.add(parts[0], decode(parts[0], parts.length == 2 ? parts[1] : ""));
             }
         }
-        if (parser.request.getRangesCount() == 0) {
-            throw invalid("query", "add a prefix or key parameter; an empty prefix selects all keys");
+        if (parser.request.getRangesCount() + parser.request.getPatternsCount() == 0) {
+            throw invalid("query", "add a prefix, key or match parameter; an empty prefix selects all keys");
         }
         if (lastEventId != null && !lastEventId.isEmpty()) {
             parser.request.setResumeToken(lastEventId.equals(NO_POSITION) ? "" : lastEventId);
@@ -141,6 +141,7 @@ record SubscribeQuery(SubscribeRequest request, BytesEncoding encoding, String t
                 case "prefix" ->
                     request.addRanges(prefixRange(ByteString.copyFrom(value, StandardCharsets.ISO_8859_1)));
                 case "key" -> request.addRangesBuilder().setKey(parseKey(name, value));
+                case "match" -> request.addPatterns(ByteString.copyFrom(value, StandardCharsets.ISO_8859_1));
                 case "range_end" -> {
                     if (!previousName.equals("key")) {
                         throw invalid(name, "must directly follow the key that starts its range");
@@ -173,7 +174,7 @@ record SubscribeQuery(SubscribeRequest request, BytesEncoding encoding, String t
                 default ->
                     throw invalid(
                             name,
-                            "unknown parameter; expected prefix, key, range_end, keys_only, prev_kv, times, authors,"
+                            "unknown parameter; expected prefix, key, range_end, match, keys_only, prev_kv, times, authors,"
                                     + " resume_token, bookmark_interval_ms, changes_after, encoding or token");
             }
             if (!options.add(name)) {

@@ -6,6 +6,7 @@ package dev.nightjar.mvcc;
 
 import static dev.nightjar.mvcc.PublishedState.UNKNOWN_COUNT;
 
+import dev.nightjar.mvcc.index.IndexScan;
 import dev.nightjar.mvcc.index.KeyBytes;
 import dev.nightjar.mvcc.index.KeyIndex;
 import dev.nightjar.mvcc.index.KeyScan;
@@ -61,6 +62,7 @@ final class RangeReader {
     // Options.
     private long viewRevision = Long.MAX_VALUE;
     private @Nullable Predicate<byte[]> changedKeys;
+    private IndexScan.@Nullable KeyFilter keyFilter;
     private boolean needsCount = true;
     private long maxKeys = Long.MAX_VALUE;
     private boolean keepsPin;
@@ -92,6 +94,12 @@ final class RangeReader {
     RangeReader inView(long pinnedRevision, @Nullable Predicate<byte[]> changed) {
         viewRevision = pinnedRevision;
         changedKeys = changed;
+        return this;
+    }
+
+    /** Filters the keys of a range in the index; null accepts all. A query for a single key is not filtered. */
+    RangeReader withKeyFilter(IndexScan.@Nullable KeyFilter filter) {
+        keyFilter = filter;
         return this;
     }
 
@@ -232,7 +240,9 @@ final class RangeReader {
 
     /** Returns a new scan of the range at the resolved revision. */
     KeyScan newScan(long limit) {
-        return new KeyScan(index, query.key(), end, revision, limit).withNextRevisionFor(changedKeys);
+        KeyScan scan = new KeyScan(index, query.key(), end, revision, limit).withNextRevisionFor(changedKeys);
+        scan.setFilter(keyFilter);
+        return scan;
     }
 
     /** Reads the next chunk of a {@link #newScan} and returns the lookup for its addresses. */

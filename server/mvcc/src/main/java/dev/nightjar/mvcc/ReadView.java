@@ -4,6 +4,7 @@
  */
 package dev.nightjar.mvcc;
 
+import dev.nightjar.mvcc.index.IndexScan;
 import dev.nightjar.mvcc.index.KeyBytes;
 import dev.nightjar.mvcc.storage.RecordStore;
 import java.util.Arrays;
@@ -70,7 +71,17 @@ public final class ReadView implements AutoCloseable {
 
     /** Visits the keys of a range in key order, in constant memory, until the visitor returns false. */
     public void forEach(RangeQuery query, Predicate<KvView> visitor) {
-        scope.newReader(query).inView(revision, null).forEach(visitor);
+        forEach(query, null, visitor);
+    }
+
+    /**
+     * Like {@link #forEach(RangeQuery, Predicate)}, but reads only the records of the keys that a filter accepts. The
+     * filter runs some hundred keys ahead of the visitor.
+     *
+     * @param filter null to accept all keys; ignored if the query is for a single key
+     */
+    public void forEach(RangeQuery query, IndexScan.@Nullable KeyFilter filter, Predicate<KvView> visitor) {
+        scope.newReader(query).inView(revision, null).withKeyFilter(filter).forEach(visitor);
     }
 
     /**

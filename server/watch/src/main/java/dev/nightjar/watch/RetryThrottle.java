@@ -4,7 +4,7 @@
  */
 package dev.nightjar.watch;
 
-import dev.nightjar.mvcc.range.KeyRangeSet;
+import dev.nightjar.mvcc.range.KeySelector;
 import java.util.LinkedHashMap;
 import java.util.SequencedMap;
 import java.util.concurrent.TimeUnit;
@@ -34,7 +34,7 @@ final class RetryThrottle {
         private final AtomicLongArray hashes = new AtomicLongArray(1 << SLOT_BITS);
 
         /** Returns false if the request is known already. */
-        private boolean add(KeyRangeSet keys, long startRevision) {
+        private boolean add(KeySelector keys, long startRevision) {
             long hash = (startRevision * MULTIPLIER + keys.hashCode()) * MULTIPLIER;
             return hashes.getAndSet((int) (hash >>> (Long.SIZE - SLOT_BITS)), hash) != hash;
         }

@@ -5,7 +5,7 @@
 package dev.nightjar.watch;
 
 import dev.nightjar.mvcc.Retention;
-import dev.nightjar.mvcc.range.KeyRangeSet;
+import dev.nightjar.mvcc.range.KeySelector;
 import dev.nightjar.watch.model.WatchCreate;
 import dev.nightjar.watch.model.WatcherState;
 import dev.nightjar.watch.source.WatchHistory;
@@ -125,7 +125,7 @@ public final class WatchStream {
     }
 
     /** Returns the IDs of the watchers with such keys, in time proportional to the stream's size. A sink may call this. */
-    public List<Long> findWatchers(Predicate<KeyRangeSet> keys) {
+    public List<Long> findWatchers(Predicate<KeySelector> keys) {
         List<Long> found = new ArrayList<>();
         stream.watchers().forEach(watcher -> {
             if (keys.test(watcher.range().keys())) {
@@ -168,7 +168,7 @@ public final class WatchStream {
         if (request.startRevision() < 0) {
             return "etcdserver: mvcc: required revision has been compacted";
         }
-        if (request.ranges().isEmpty()) {
+        if (request.keys().size() == 0) {
             return "mvcc: watcher range is empty";
         }
         if (request.watchId() == NO_WATCHER) {
@@ -189,7 +189,7 @@ public final class WatchStream {
         }
         long start = request.startRevision();
         Watcher watcher =
-                new Watcher(stream, id, request.ranges(), request.options(), start == 0 ? published + 1 : start);
+                new Watcher(stream, id, request.keys(), request.options(), start == 0 ? published + 1 : start);
         if (start > 0 && (start < compacted || (compacted > 0 && history.isFromOtherRestore(start)))) {
             watchers.registerCompacted(watcher);
         } else {

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.watch;
 
-import dev.nightjar.mvcc.range.KeyRangeSet;
+import dev.nightjar.mvcc.range.KeySelector;
 import dev.nightjar.watch.match.WatchedRange;
 import dev.nightjar.watch.model.WatchOptions;
 import dev.nightjar.watch.model.WatcherState;
@@ -54,7 +54,7 @@ final class Watcher extends WatchedRange.Member<Watcher> {
     private short queuedResponses;
     private @Nullable Watcher nextInQueue;
 
-    Watcher(StreamState stream, long id, KeyRangeSet keys, WatchOptions options, long nextRevision) {
+    Watcher(StreamState stream, long id, KeySelector keys, WatchOptions options, long nextRevision) {
         super(keys);
         this.stream = stream;
         this.id = id;

@@ -8,12 +8,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.mvcc.Change;
-import dev.nightjar.mvcc.range.KeyRange;
+import dev.nightjar.mvcc.range.KeySelector;
 import dev.nightjar.mvcc.range.KeyText;
 import dev.nightjar.watch.model.EventBatch;
 import dev.nightjar.watch.model.WatchCreate;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,8 +23,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class CheckedWatch {
     private final MemoryStore store;
-    /** As the client chose them, so that the check does not depend on {@link KeyRangeSet}. */
-    private final List<KeyRange> ranges;
+    /** As the client chose them, so that the check does not depend on {@link KeySelector}. */
+    private final List<Predicate<byte[]>> ranges;
 
     private WatchCreate request;
     private long id;
@@ -39,7 +40,7 @@ final class CheckedWatch {
     private int seenBefore;
     private long revisionBefore;
 
-    CheckedWatch(MemoryStore store, List<KeyRange> ranges, WatchCreate request) {
+    CheckedWatch(MemoryStore store, List<Predicate<byte[]>> ranges, WatchCreate request) {
         this.store = store;
         this.ranges = ranges;
         this.request = request;
@@ -58,7 +59,7 @@ final class CheckedWatch {
             lastRevision = revisionBefore;
         }
         lastHeader = 0; // the new watcher starts after the last event, which may be below the last header
-        request = new WatchCreate(request.ranges(), nextRevision(), 0, request.options());
+        request = new WatchCreate(request.keys(), nextRevision(), 0, request.options());
         return request;
     }
 
@@ -193,7 +194,7 @@ final class CheckedWatch {
 
     private boolean matches(Change change) {
         return change.revision() >= firstRevision
-                && ranges.stream().anyMatch(range -> range.contains(change.key()))
+                && ranges.stream().anyMatch(range -> range.test(change.key()))
                 && !(change.isDelete()
                         ? request.options().noDelete()
                         : request.options().noPut());

@@ -6,6 +6,8 @@ package dev.nightjar.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.mvcc.range.KeySelector;
+import dev.nightjar.mvcc.range.RangeSets;
 import dev.nightjar.watch.model.EventBatch;
 import dev.nightjar.watch.model.WatchCreate;
 import dev.nightjar.watch.model.WatchLimits;
@@ -16,6 +18,8 @@ import java.util.Random;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Measures the heap that idle watchers retain. */
 @Tag("full")
@@ -49,6 +53,23 @@ class IdleWatcherMemoryTest {
         assertThat(streams)
                 .as("keeps the streams reachable during the measurement")
                 .hasSize(STREAMS);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"nodes/*/pods/%d", "%d/*/a/**/b*c/**", "**/%1$d,*/%1$d/*"})
+    void pattern_is_charged_at_least_what_it_retains(String patterns) {
+        int watchers = 10_000;
+        long before = usedBytes();
+        WatchStream stream = shard.openStream(sink, WatcherMemory.UNMETERED);
+        long charged = 0;
+        for (int i = 0; i < watchers; i++) {
+            KeySelector keys = RangeSets.selector(patterns.formatted(i));
+            charged += WatcherMemory.bytesOf(keys);
+            stream.create(new WatchCreate(keys, 0, 0, new WatchOptions(true, false, false, false, false)));
+        }
+
+        assertThat(usedBytes() - before).isBetween(charged / 3, charged);
+        assertThat(stream.isSynced()).isTrue();
     }
 
     private List<WatchStream> createWatchers() {

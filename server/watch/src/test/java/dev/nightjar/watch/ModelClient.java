@@ -6,21 +6,25 @@ package dev.nightjar.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.base.KeyPattern;
 import dev.nightjar.mvcc.range.KeyRange;
-import dev.nightjar.mvcc.range.KeyRangeSet;
+import dev.nightjar.mvcc.range.KeySelector;
 import dev.nightjar.mvcc.range.KeyText;
+import dev.nightjar.mvcc.range.RangeSets;
 import dev.nightjar.watch.model.WatchCreate;
 import dev.nightjar.watch.model.WatchOptions;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Random;
+import java.util.function.Predicate;
 
 /**
  * A client in a {@link ModelRun} that randomly creates and cancels watches on one stream, and reads at a random rate.
  */
 final class ModelClient {
     private static final List<String> ENDS = List.of("", "b", "\\x00", "a0", "c");
+    private static final List<String> PATTERNS = List.of("*", "**", "a/*", "*/1", "**/2", "a*", "a/**", "*\\xff", "b");
 
     private final Random random;
     private final MemoryStore store;
@@ -45,7 +49,14 @@ final class ModelClient {
     }
 
     void create() {
-        List<KeyRange> ranges = ranges();
+        List<KeyPattern> patterns = random.ints(Math.max(0, random.nextInt(8) - 4), 0, PATTERNS.size())
+                .mapToObj(PATTERNS::get)
+                .map(RangeSets::pattern)
+                .toList();
+        List<KeyRange> ranges = patterns.isEmpty() || random.nextBoolean() ? ranges() : List.of();
+        List<Predicate<byte[]>> selected = new ArrayList<>();
+        ranges.forEach(range -> selected.add(range::contains));
+        patterns.forEach(pattern -> selected.add(pattern::matches));
         long published = store.publishedRevision();
         long start = switch (random.nextInt(6)) {
             case 0 -> 0;
@@ -60,8 +71,8 @@ final class ModelClient {
                 random.nextInt(5) == 0,
                 random.nextBoolean(),
                 random.nextBoolean());
-        CheckedWatch watch =
-                new CheckedWatch(store, ranges, new WatchCreate(KeyRangeSet.of(ranges), start, id, options));
+        CheckedWatch watch = new CheckedWatch(
+                store, selected, new WatchCreate(KeySelector.of(ranges, patterns), start, id, options));
         sink.creating(watch);
         stream.create(watch.request());
     }

@@ -38,7 +38,7 @@ class PendingWatchersTest {
             while (additions > 0 || !expected.isEmpty()) {
                 if (expected.isEmpty() || (additions > 0 && random.nextInt(4) > 0)) {
                     Watcher watcher =
-                            new Watcher(stream, id++, RangeSets.parse("k"), OPTIONS, random.nextInt(revisions));
+                            new Watcher(stream, id++, RangeSets.selector("k"), OPTIONS, random.nextInt(revisions));
                     pending.add(watcher, watcher.nextRevision());
                     expected.add(watcher);
                     additions--;

@@ -14,7 +14,7 @@ import dev.nightjar.watch.stats.WatchStats;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
-/** Watchers with several ranges. */
+/** Watchers with several ranges or with patterns. */
 class WatchRangeSetTest {
     private static final long LARGE = WatchLimits.DEFAULT.historyBytes();
 
@@ -49,6 +49,32 @@ class WatchRangeSetTest {
                 > s allow all
                 s 0 @4 PUT a=4 c2 m4 v2; DELETE x m4; PUT b=4 c2 m4 v2
                 """);
+    }
+
+    @Test
+    void key_that_overlapping_patterns_and_ranges_select_arrives_once_whether_live_or_replayed() {
+        new WatchScript().check("""
+                > s create n/*/a,**/a,n/1/a
+                s 0 created @1
+                > txn put n/1/a 2, put n/1/b 2, put a 2
+                s 0 @2 PUT n/1/a=2 c2 m2 v1; PUT a=2 c2 m2 v1
+                > t create n/*/a,**/a,n/1/a start=2
+                t 0 created @2
+                t 0 @2 PUT n/1/a=2 c2 m2 v1; PUT a=2 c2 m2 v1
+                """);
+    }
+
+    @Test
+    void lookup_in_the_key_index_applies_the_pattern() {
+        WatchScript script = script(new WatchLimits.CatchUp(10, LARGE, 100, 0));
+        script.check("> txn put n/1/a 2, put n/1/b 2\n");
+        script.puts(100, _ -> "busy");
+        script.check("""
+                > s create n/*/a start=2
+                s 0 created @102
+                s 0 @102 PUT n/1/a=2 c2 m2 v1
+                """);
+        assertThat(script.store().lookups()).isOne();
     }
 
     @Test
@@ -125,10 +151,11 @@ class WatchRangeSetTest {
         script.stream("s").create(create("x,a..c", 0));
         CompletableFuture<WatchStats> stats = script.watchable().collectStats(1);
         script.run();
-        assertThat(stats.join().slowest(1).getFirst().request().ranges()).isEqualTo(RangeSets.parse("a..c,x"));
+        assertThat(stats.join().slowest(1).getFirst().request().keys()).isEqualTo(RangeSets.selector("a..c,x"));
     }
 
     private static WatchCreate create(String ranges, long start) {
-        return new WatchCreate(RangeSets.parse(ranges), start, 0, new WatchOptions(false, false, false, false, false));
+        return new WatchCreate(
+                RangeSets.selector(ranges), start, 0, new WatchOptions(false, false, false, false, false));
     }
 }

@@ -308,7 +308,7 @@ final class WatchScript {
                 options.contains("prev"),
                 options.contains("fragment"));
         if (words[1].contains(",")) {
-            return new WatchCreate(RangeSets.parse(words[1]), startRevision, watchId, flags);
+            return new WatchCreate(RangeSets.selector(words[1]), startRevision, watchId, flags);
         }
         return new WatchCreate(
                 KeyText.bytes(words[1].equals("-") ? "" : words[1]).toByteArray(),

@@ -99,7 +99,7 @@ class WatchStatsTest {
         assertThat(stats(10).slowest(10))
                 .extracting(watcher -> {
                     WatchCreate request = watcher.request();
-                    KeyRange range = request.ranges().span();
+                    KeyRange range = request.keys().scope().span();
                     return request.watchId() + " " + text(range.key()) + "-" + text(range.rangeEnd()) + " "
                             + request.options();
                 })

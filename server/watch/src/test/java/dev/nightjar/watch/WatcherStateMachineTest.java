@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 import dev.nightjar.mvcc.range.KeyRange;
-import dev.nightjar.mvcc.range.KeyRangeSet;
+import dev.nightjar.mvcc.range.KeySelector;
 import dev.nightjar.watch.model.WatchLimits;
 import dev.nightjar.watch.model.WatchOptions;
 import dev.nightjar.watch.model.WatcherState;
@@ -89,7 +89,7 @@ class WatcherStateMachineTest {
                 WatcherMemory.UNMETERED,
                 0,
                 new ProgressNotifier.State(new ProgressSchedule.Period(1, 0)));
-        var keys = KeyRangeSet.of(Objects.requireNonNull(KeyRange.of(new byte[] {'k'}, new byte[0])));
+        var keys = KeySelector.of(Objects.requireNonNull(KeyRange.of(new byte[] {'k'}, new byte[0])));
         return new Watcher(stream, 0, keys, new WatchOptions(false, false, false, false, false), FUTURE_REVISION);
     }
 }

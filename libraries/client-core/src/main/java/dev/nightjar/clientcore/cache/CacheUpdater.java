@@ -127,7 +127,10 @@ final class CacheUpdater {
     }
 
     private String describe() {
-        String key = subscription.ranges().get(0).key().toString();
+        String key = (subscription.ranges().isEmpty()
+                        ? subscription.patterns().get(0)
+                        : subscription.ranges().get(0).key())
+                .toString();
         return key.equals("\0") ? "all keys" : '"' + key.replaceAll("\\p{Cntrl}", "?") + '"';
     }
 

@@ -5,6 +5,7 @@
 package dev.nightjar.clientcore.cache;
 
 import dev.nightjar.Bytes;
+import dev.nightjar.CompactedException;
 import dev.nightjar.Compare;
 import dev.nightjar.KeyRange;
 import dev.nightjar.KeyValue;
@@ -13,12 +14,14 @@ import dev.nightjar.LocalCache.Snapshot;
 import dev.nightjar.NightjarException;
 import dev.nightjar.Op;
 import dev.nightjar.Result;
+import dev.nightjar.Scan;
 import dev.nightjar.Store;
 import dev.nightjar.Subscription;
 import dev.nightjar.SubscriptionMessage;
 import dev.nightjar.UnavailableException;
 import dev.nightjar.WatchListener;
 import dev.nightjar.clientcore.Rpc;
+import dev.nightjar.clientcore.Selection;
 import java.time.Duration;
 import java.util.List;
 import java.util.NavigableMap;
@@ -44,7 +47,7 @@ public final class SubscribedCache implements LocalCache {
     private final CacheUpdater updater;
     private final ProgressProbe probe;
     private final NavigableMap<Bytes, KeyValue> map;
-    private final List<KeyRange> ranges;
+    private final Subscription subscription;
     private final Rpc rpc;
     private final Store store;
 
@@ -57,7 +60,7 @@ public final class SubscribedCache implements LocalCache {
         this.updater = new CacheUpdater(source, subscription, contents, rpc.threads());
         this.probe = new ProgressProbe(source, subscription, contents, rpc.threads());
         this.map = CacheMap.of(() -> snapshot().entries());
-        this.ranges = subscription.ranges();
+        this.subscription = subscription;
         this.rpc = rpc;
         this.store = store;
     }
@@ -74,6 +77,7 @@ public final class SubscribedCache implements LocalCache {
         }
         var subscription = new Subscription(
                 requested.ranges(),
+                requested.patterns(),
                 requested.keysOnly(),
                 false,
                 "",
@@ -159,6 +163,16 @@ public final class SubscribedCache implements LocalCache {
     /** If no key is newer than the snapshot, and there are as many, then they are the same. */
     private void advanceIfUnchanged(Duration timeout) {
         Snapshot before = snapshot();
+        Store timed = store.withTimeout(timeout);
+        long revision = subscription.patterns().isEmpty() ? compareRanges(before, timed) : compareKeys(before, timed);
+        if (revision != 0) {
+            contents.advanceUnlessChanged(before, revision);
+        }
+    }
+
+    /** Returns the current revision, or 0 if the ranges have changed. */
+    private long compareRanges(Snapshot before, Store timed) {
+        List<KeyRange> ranges = subscription.ranges();
         List<Compare> older = ranges.stream()
                 .map(range ->
                         Compare.number(range, Compare.Field.MOD_REVISION, Compare.Relation.LESS, before.revision() + 1))
@@ -166,13 +180,36 @@ public final class SubscribedCache implements LocalCache {
         List<Op> counts = ranges.stream()
                 .<Op>map(range -> Op.range(range).withCountOnly())
                 .toList();
-        Result.Txn now = store.withTimeout(timeout).txn(new Op.Txn(older, counts, List.of()));
-        if (now.succeeded()
+        Result.Txn now = timed.txn(new Op.Txn(older, counts, List.of()));
+        boolean unchanged = now.succeeded()
                 && IntStream.range(0, ranges.size())
                         .allMatch(i -> ((Result.Range) now.results().get(i)).count()
-                                == before.range(ranges.get(i)).size())) {
-            contents.advanceUnlessChanged(before, now.revision());
+                                == before.range(ranges.get(i)).size());
+        return unchanged ? now.revision() : 0;
+    }
+
+    /** Like {@link #compareRanges}, but lists the keys, because the server cannot apply a pattern. */
+    private long compareKeys(Snapshot before, Store timed) {
+        var selection = new Selection(subscription);
+        long revision = 0;
+        int count = 0;
+        try {
+            for (KeyRange range : selection.scope()) {
+                Scan scan = timed.scan(Op.range(range).withKeysOnly().withRevision(revision));
+                revision = scan.revision();
+                for (KeyValue entry : scan) {
+                    if (selection.contains(entry.key())) {
+                        if (entry.modRevision() > before.revision()) {
+                            return 0;
+                        }
+                        count++;
+                    }
+                }
+            }
+        } catch (CompactedException e) {
+            return 0; // the caller tries again at a later revision
         }
+        return count == before.entries().size() ? revision : 0;
     }
 
     @Override

@@ -25,6 +25,7 @@ import dev.nightjar.WatchBatch;
 import dev.nightjar.clientcore.Request;
 import dev.nightjar.clientcore.Rpc;
 import dev.nightjar.clientcore.RpcException;
+import dev.nightjar.clientcore.Selection;
 import dev.nightjar.proto.etcdserverpb.KVGrpc;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.RangeResponse;
@@ -35,7 +36,6 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.Collections;
 import java.util.Comparator;
-import java.util.Deque;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.Queue;
@@ -48,6 +48,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A subscription built from etcd's Range and Watch RPCs.
+ *
+ * <p>A pattern is listed and watched as its literal prefix, and filtered here.
  *
  * <p>Each disjoint range has its own watcher, so that the user needs no permission for the keys between them. Events are
  * held until all watchers have reached their revision, which keeps transactions whole. A watcher that is ahead is not
@@ -68,6 +70,7 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
     private final Rpc rpc;
     private final Messages messages;
     private final Subscription subscription;
+    private final Selection selection;
     private final List<KeyRange> ranges;
 
     /** Identifies the namespace, the ranges and the options in a token. */
@@ -96,9 +99,17 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
         this.rpc = rpc;
         this.messages = messages;
         this.subscription = subscription;
-        ranges = disjoint(subscription.ranges());
+        selection = new Selection(subscription);
+        ranges = selection.scope();
         var identity = new Subscription(
-                ranges, subscription.keysOnly(), subscription.previous(), "", Duration.ofHours(1), false, false);
+                selection.ranges(),
+                selection.patterns(),
+                subscription.keysOnly(),
+                subscription.previous(),
+                "",
+                Duration.ofHours(1),
+                false,
+                false);
         fingerprint = Hashing.sha256()
                 .hashBytes(messages.subscribe(identity).toByteArray())
                 .asLong();
@@ -149,8 +160,8 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
 
     private void watchSpan() {
         try {
-            boolean unused =
-                    tryWatch(List.of(new KeyRange(ranges.get(0).key(), Messages.endOf(ranges.get(ranges.size() - 1)))));
+            boolean unused = tryWatch(
+                    List.of(new KeyRange(ranges.get(0).key(), Selection.endOf(ranges.get(ranges.size() - 1)))));
         } catch (AuthException e) {
             throw new AuthException(e.getMessage()
                     + "; a subscription to several ranges also needs permission to read the keys between them,"
@@ -204,14 +215,18 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
     }
 
     private SubscriptionMessage list() {
-        while ((page != null && page.hasNext()) || !unlisted.isEmpty()) {
-            if (page != null && page.hasNext()) {
-                page = page.next();
+        while (page != null || !unlisted.isEmpty()) {
+            if (page != null) {
+                page = page.next(selection);
             } else {
                 Op.Range read = Op.range(unlisted.remove()).withRevision(mark.revision());
                 page = Page.first(rpc, messages, subscription.keysOnly() ? read.withKeysOnly() : read);
             }
-            List<KeyValue> entries = page.entries();
+            List<KeyValue> entries = page == null
+                    ? List.of()
+                    : page.entries().stream()
+                            .filter(entry -> selection.contains(entry.key()))
+                            .toList();
             if (!entries.isEmpty()) {
                 if (!subscription.keysOnly()) {
                     mark = mark.with(Collections.max(entries, Comparator.comparingLong(KeyValue::modRevision)));
@@ -219,14 +234,13 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
                 return new SnapshotChunk(entries);
             }
         }
-        page = null;
         checkOpen(); // otherwise the pages may be from before and after a restore
         listing = false;
         return new Synced(mark.revision(), token());
     }
 
     private @Nullable SubscriptionMessage merge() {
-        inputs.forEach(input -> input.fill(this::isSubscribed));
+        inputs.forEach(input -> input.fill(event -> selection.contains(event.key())));
         long revision = inputs.stream()
                 .mapToLong(input -> input.watcher.revision())
                 .min()
@@ -279,11 +293,6 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
         return null;
     }
 
-    private boolean isSubscribed(Event event) {
-        return ranges.stream()
-                .anyMatch(range -> range.key().compareTo(event.key()) <= 0 && Messages.endsAfter(range, event.key()));
-    }
-
     private static KeyValue withoutValue(KeyValue entry) {
         return new KeyValue(
                 entry.key(),
@@ -319,25 +328,6 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
         } catch (IllegalArgumentException e) {
             throw new InvalidRequestException("malformed resume token: " + e.getMessage());
         }
-    }
-
-    /** Sorts ranges, and joins those that overlap. */
-    private static List<KeyRange> disjoint(List<KeyRange> ranges) {
-        Deque<KeyRange> result = new ArrayDeque<>();
-        for (KeyRange range :
-                ranges.stream().sorted(Comparator.comparing(KeyRange::key)).toList()) {
-            if (range.key().isEmpty() || !Messages.endsAfter(range, range.key())) {
-                throw new InvalidRequestException(
-                        "the range from \"" + range.key() + "\" to \"" + range.end() + "\" is empty or has no key");
-            }
-            if (result.isEmpty() || !Messages.endsAfter(result.getLast(), range.key())) {
-                result.add(range);
-            } else if (!Messages.isUnbounded(result.getLast())
-                    && Messages.endsAfter(range, Messages.endOf(result.getLast()))) {
-                result.add(new KeyRange(result.removeLast().key(), range.end()));
-            }
-        }
-        return List.copyOf(result);
     }
 
     @Override

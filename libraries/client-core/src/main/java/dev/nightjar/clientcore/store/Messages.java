@@ -19,6 +19,7 @@ import dev.nightjar.SubscriptionMessage;
 import dev.nightjar.SubscriptionMessage.Reset.Reason;
 import dev.nightjar.Watch;
 import dev.nightjar.clientcore.Rpc;
+import dev.nightjar.clientcore.Selection;
 import dev.nightjar.proto.etcdserverpb.Compare.CompareResult;
 import dev.nightjar.proto.etcdserverpb.Compare.CompareTarget;
 import dev.nightjar.proto.etcdserverpb.DeleteRangeRequest;
@@ -39,7 +40,6 @@ import dev.nightjar.proto.v1.Reset;
 import dev.nightjar.proto.v1.SubscribeRequest;
 import dev.nightjar.proto.v1.SubscribeResponse;
 import java.time.Instant;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -71,25 +71,7 @@ final class Messages {
     }
 
     private ByteString end(KeyRange range) {
-        return isUnbounded(range) ? namespaceEnd : key(range.end());
-    }
-
-    static boolean isUnbounded(KeyRange range) {
-        return range.end().equals(KeyRange.all().end());
-    }
-
-    /** Returns the end of a range, also if it is a single key. */
-    static Bytes endOf(KeyRange range) {
-        return range.end().isEmpty() ? successor(range.key()) : range.end();
-    }
-
-    static boolean endsAfter(KeyRange range, Bytes key) {
-        return isUnbounded(range) || endOf(range).compareTo(key) > 0;
-    }
-
-    /** Returns the smallest key that is greater than the given one. */
-    static Bytes successor(Bytes key) {
-        return Bytes.of(Arrays.copyOf(key.toByteArray(), key.size() + 1));
+        return Selection.isUnbounded(range) ? namespaceEnd : key(range.end());
     }
 
     private Bytes strip(ByteString key) {
@@ -277,6 +259,9 @@ final class Messages {
                 .setBookmarkIntervalMs(subscription.bookmarkInterval().toMillis());
         for (KeyRange range : subscription.ranges()) {
             request.addRangesBuilder().setKey(key(range.key())).setRangeEnd(end(range));
+        }
+        for (Bytes pattern : subscription.patterns()) {
+            request.setPatternPrefix(namespace).addPatterns(wrap(pattern));
         }
         return request.build();
     }

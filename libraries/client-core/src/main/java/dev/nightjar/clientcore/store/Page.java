@@ -4,6 +4,7 @@
  */
 package dev.nightjar.clientcore.store;
 
+import dev.nightjar.Bytes;
 import dev.nightjar.KeyRange;
 import dev.nightjar.KeyValue;
 import dev.nightjar.Op;
@@ -16,6 +17,7 @@ import dev.nightjar.clientcore.PageRange;
 import dev.nightjar.clientcore.Request;
 import dev.nightjar.clientcore.Rpc;
 import dev.nightjar.clientcore.RpcException;
+import dev.nightjar.clientcore.Selection;
 import dev.nightjar.proto.etcdserverpb.KVGrpc;
 import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import java.util.Iterator;
@@ -37,6 +39,9 @@ final class Page implements Scan {
     private static final int FIRST_LIMIT = 16;
     private static final int MAX_LIMIT = 8192;
     private static final int LIMIT_FACTOR = 8;
+
+    /** Reading this many entries costs about as much as another request. */
+    private static final int SKIPPING_LIMIT = 256;
 
     private final Rpc rpc;
     private final Messages messages;
@@ -120,16 +125,30 @@ final class Page implements Scan {
         return result.entries();
     }
 
-    boolean hasNext() {
+    private boolean hasNext() {
         return rest != null;
     }
 
+    /** Reads the next page that may have selected keys, or returns null at the end. */
+    @Nullable
+    Page next(Selection selection) {
+        Bytes from = rest == null ? null : selection.seek(Messages.bytes(rest.key()));
+        PageRange keys = rest == null || from == null ? null : rest.from(Messages.wrap(from));
+        if (keys == null) {
+            return null;
+        }
+        // If the second half of this page could have been skipped, a longer page would mostly be wasted as well.
+        boolean wasted = !entries().isEmpty()
+                && Objects.equals(
+                        from, selection.seek(entries().get(entries().size() / 2).key()));
+        return next(keys, wasted ? SKIPPING_LIMIT : MAX_LIMIT);
+    }
+
     /** Reads the next page, which may be empty. */
-    Page next() {
-        PageRange keys = Objects.requireNonNull(rest);
+    private Page next(PageRange keys, int maxLimit) {
         long size = entries().size();
         long limit = result.more()
-                ? Math.max(1, Math.min(size * TARGET_BYTES / bytes, Math.min(size * LIMIT_FACTOR, MAX_LIMIT)))
+                ? Math.max(1, Math.min(size * TARGET_BYTES / bytes, Math.min(size * LIMIT_FACTOR, maxLimit)))
                 : read.limit();
         var range = new KeyRange(Messages.bytes(keys.key()), Messages.bytes(keys.end()));
         var next = new Op.Range(range, revision(), limit, read.sort(), false, read.content(), read.serializable());
@@ -151,7 +170,7 @@ final class Page implements Scan {
             @Override
             public boolean hasNext() {
                 while (!remaining.hasNext() && page.hasNext()) {
-                    page = page.next();
+                    page = page.next(Objects.requireNonNull(page.rest), MAX_LIMIT);
                     remaining = page.entries().iterator();
                 }
                 return remaining.hasNext();

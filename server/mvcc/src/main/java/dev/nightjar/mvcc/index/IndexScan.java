@@ -26,6 +26,7 @@ public abstract class IndexScan {
     private final Entry entry = new Entry();
     private byte @Nullable [] next;
     private long visitedEntries;
+    private @Nullable KeyFilter filter;
 
     /** Creates a scan of [from, end); a null {@code end} means no upper bound. */
     protected IndexScan(KeyIndex index, byte[] from, byte @Nullable [] end) {
@@ -36,6 +37,11 @@ public abstract class IndexScan {
 
     /** Called for each entry with the read lock held. The entry is valid only during the call. */
     protected abstract void visit(Entry entry);
+
+    /** Visits only the entries that a filter accepts; null accepts all. */
+    public final void setFilter(@Nullable KeyFilter newFilter) {
+        filter = newFilter;
+    }
 
     public boolean isDone() {
         return next == null;
@@ -59,6 +65,10 @@ public abstract class IndexScan {
     public void readChunk() {
         byte[] from = next;
         if (from == null) {
+            return;
+        }
+        if (filter != null) {
+            next = readFiltered(from, filter);
             return;
         }
         LeafPages pages = index.pages();
@@ -87,6 +97,56 @@ public abstract class IndexScan {
             page = path.page();
             slot = 0;
         }
+    }
+
+    /** Returns the key at which the next chunk starts, or null at the end. */
+    private byte @Nullable [] readFiltered(byte[] from, KeyFilter keys) {
+        LeafPages pages = index.pages();
+        int page = path.descend(index.root(), from);
+        int slot = pages.lowerBound(page, from);
+        for (int remaining = CHUNK_ENTRIES; ; remaining--) {
+            while (slot == pages.count(page)) {
+                if (!path.advance()) {
+                    return null;
+                }
+                page = path.page();
+                slot = 0;
+            }
+            byte[] key = pages.key(page, slot);
+            if (end != null && Arrays.compareUnsigned(key, end) >= 0) {
+                return null;
+            }
+            if (remaining == 0) {
+                return key;
+            }
+            visitedEntries++;
+            byte[] target = keys.seek(key);
+            if (target == null) {
+                return null;
+            }
+            if (target == key) {
+                entry.page = page;
+                entry.slot = slot++;
+                visit(entry);
+            } else {
+                slot = pages.lowerBound(page, target);
+                if (slot == pages.count(page)) {
+                    page = path.descend(index.root(), target);
+                    slot = pages.lowerBound(page, target);
+                }
+            }
+        }
+    }
+
+    /** Chooses the keys of a scan, and lets it skip the others without visiting them. */
+    @FunctionalInterface
+    public interface KeyFilter {
+        /**
+         * Called with the read lock held, also for deleted keys.
+         *
+         * @return the same array to accept the key, a greater key to continue there, or null to end the scan
+         */
+        byte @Nullable [] seek(byte[] key);
     }
 
     /** Receives one change of a key. */

@@ -69,6 +69,12 @@ public class KeyRange {
                 : new KeyRange(from, rangeEnd, Kind.INTERVAL);
     }
 
+    /** Returns the range of the keys with a prefix, which may be empty. */
+    static KeyRange prefix(byte[] prefix) {
+        byte[] end = prefixEnd(prefix);
+        return between(prefix, end.length == 0 ? null : end);
+    }
+
     /** Returns the range between two bounds, which must be in ascending order. A null upper bound is open-ended. */
     static KeyRange between(byte[] key, byte @Nullable [] upperBound) {
         return Objects.requireNonNull(of(key, upperBound == null ? ZERO : upperBound));

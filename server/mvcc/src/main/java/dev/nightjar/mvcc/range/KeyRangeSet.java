@@ -102,14 +102,26 @@ public final class KeyRangeSet implements Comparable<KeyRangeSet> {
         return true;
     }
 
+    /** Returns the smallest key of this set from the given one on: the same array if it is in the set; null if none. */
+    byte @Nullable [] ceiling(byte[] key) {
+        int index = search(key);
+        return index >= 0 ? key : ~index < ranges.size() ? ranges.get(~index).key() : null;
+    }
+
     private @Nullable KeyRange find(byte[] key) {
+        int index = search(key);
+        return index < 0 ? null : ranges.get(index);
+    }
+
+    /** Returns the index of the range that contains the key, or the complement of the index of the next range. */
+    private int search(byte[] key) {
         int low = 0;
         int high = ranges.size() - 1;
         while (low <= high) {
             int middle = (low + high) >>> 1;
             KeyRange range = ranges.get(middle);
             if (range.contains(key)) {
-                return range;
+                return middle;
             }
             if (Arrays.compareUnsigned(key, range.key()) < 0) {
                 high = middle - 1;
@@ -117,7 +129,7 @@ public final class KeyRangeSet implements Comparable<KeyRangeSet> {
                 low = middle + 1;
             }
         }
-        return null;
+        return ~low;
     }
 
     /** Returns the total length of the retained arrays. */

@@ -7,6 +7,7 @@ package dev.nightjar.services.admin;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import dev.nightjar.mvcc.range.KeyRange;
+import dev.nightjar.mvcc.range.KeySelector;
 import dev.nightjar.proto.v1.ListWatchersResponse;
 import dev.nightjar.proto.v1.StreamInfo;
 import dev.nightjar.proto.v1.WatcherInfo;
@@ -94,11 +95,12 @@ final class WatcherListing {
                 .setNextRevision(request.startRevision())
                 .setLag(watcher.lag())
                 .addAllOptions(options(request.options(), watcher.stream().client()));
-        addRanges(info, request.ranges().ranges());
+        addKeys(info, request.keys());
         return info.build();
     }
 
-    private static void addRanges(WatcherInfo.Builder info, List<KeyRange> ranges) {
+    private static void addKeys(WatcherInfo.Builder info, KeySelector keys) {
+        List<KeyRange> ranges = keys.ranges().ranges();
         int bytes = 0;
         boolean keyCut = false;
         for (int i = 0; i < ranges.size() && bytes < MAX_KEY_BYTES_PER_WATCHER; i++) {
@@ -108,7 +110,13 @@ final class WatcherListing {
             bytes += Math.min(key.length, MAX_KEY_BYTES) + Math.min(end.length, MAX_KEY_BYTES);
             keyCut |= Math.max(key.length, end.length) > MAX_KEY_BYTES;
         }
-        info.setTruncated(keyCut || info.getRangesCount() < ranges.size());
+        for (int i = 0; i < keys.patterns().size() && bytes < MAX_KEY_BYTES_PER_WATCHER; i++) {
+            byte[] pattern = keys.patterns().get(i).toText();
+            info.addPatterns(abbreviate(pattern));
+            bytes += Math.min(pattern.length, MAX_KEY_BYTES);
+            keyCut |= pattern.length > MAX_KEY_BYTES;
+        }
+        info.setTruncated(keyCut || info.getRangesCount() + info.getPatternsCount() < keys.size());
     }
 
     private static ByteString abbreviate(byte[] key) {

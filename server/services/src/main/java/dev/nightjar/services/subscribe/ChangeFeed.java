@@ -71,7 +71,7 @@ final class ChangeFeed implements WatchSink, WatcherMemory {
         // Progress notifications become the bookmarks that precede a compaction. Fragments have no size limit per
         // revision.
         WatchOptions flags = new WatchOptions(true, false, false, options.prevKv(), true);
-        stream.create(new WatchCreate(options.ranges(), revision + 1, WATCH_ID, flags));
+        stream.create(new WatchCreate(options.keys(), revision + 1, WATCH_ID, flags));
     }
 
     /** Starts to send changes. */

@@ -9,6 +9,7 @@ import dev.nightjar.mvcc.KvView;
 import dev.nightjar.mvcc.RangeQuery;
 import dev.nightjar.mvcc.ReadView;
 import dev.nightjar.mvcc.range.KeyRange;
+import dev.nightjar.mvcc.range.KeySelector;
 import dev.nightjar.services.ChunkSender;
 import dev.nightjar.services.ProtoEncoding;
 import dev.nightjar.wire.CallConnection;
@@ -18,7 +19,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The initial state of a subscription: the entries of a set of ranges in key order. Holds only the next key between
+ * The initial state of a subscription: the selected entries in key order. Holds only the next key between
  * chunks. The first chunk is read on the event loop, like a small range, unless it needs the disk.
  */
 final class SnapshotReader implements ChunkSender.Source {
@@ -35,6 +36,7 @@ final class SnapshotReader implements ChunkSender.Source {
     private final ReadView view;
     private final SubscriptionControl control;
     private final Runnable onComplete;
+    private final KeySelector keys;
     private final List<KeyRange> ranges;
     private final boolean keysOnly;
     private int rangeIndex;
@@ -58,7 +60,8 @@ final class SnapshotReader implements ChunkSender.Source {
         this.view = view.from(view.revision()); // outlives the caller's view if that is closed during a read
         this.control = control;
         this.onComplete = onComplete;
-        ranges = options.ranges().ranges();
+        keys = options.keys();
+        ranges = keys.scope().ranges();
         keysOnly = options.keysOnly();
     }
 
@@ -69,7 +72,7 @@ final class SnapshotReader implements ChunkSender.Source {
 
     @Override
     public @Nullable ByteBuf tryReadInline(int maxBytes) {
-        return DiskReads.<@Nullable ByteBuf>ifCached(() -> readChunk(view, MAX_INLINE_KEYS, maxBytes), () -> {
+        return DiskReads.<@Nullable ByteBuf>ifCached(() -> readChunk(view, true, maxBytes), () -> {
             rangeIndex = 0;
             nextKey = null;
             return null;
@@ -80,7 +83,7 @@ final class SnapshotReader implements ChunkSender.Source {
     public ByteBuf read(int maxBytes) {
         // A view per chunk keeps merged segments mapped only for that read.
         try (ReadView chunkView = view.from(view.revision())) {
-            return readChunk(chunkView, Integer.MAX_VALUE, maxBytes);
+            return readChunk(chunkView, false, maxBytes);
         }
     }
 
@@ -108,8 +111,10 @@ final class SnapshotReader implements ChunkSender.Source {
         view.close();
     }
 
-    /** Returns the next encoded {@code SnapshotChunk}, which is empty if no entry fits. */
-    private ByteBuf readChunk(ReadView view, int maxKeys, int maxBytes) {
+    /** Returns the next encoded {@code SnapshotChunk}, which is empty if no entry fits or has been found yet. */
+    private ByteBuf readChunk(ReadView view, boolean inline, int maxBytes) {
+        int maxKeys = inline ? MAX_INLINE_KEYS : Integer.MAX_VALUE;
+        SnapshotFilter filter = keys.patterns().isEmpty() ? null : new SnapshotFilter(keys, inline);
         ByteBuf chunk = connection.buffer(INITIAL_BUFFER_BYTES);
         chunkKeys = 0;
         try {
@@ -117,7 +122,13 @@ final class SnapshotReader implements ChunkSender.Source {
                 KeyRange range = ranges.get(rangeIndex);
                 RangeQuery query = RangeQuery.range(Objects.requireNonNullElse(nextKey, range.key()), range.rangeEnd());
                 nextKey = null;
-                view.forEach(query.atRevision(view.revision()), kv -> tryAppend(chunk, kv, maxKeys, maxBytes));
+                view.forEach(
+                        query.atRevision(view.revision()),
+                        filter,
+                        kv -> (filter != null && filter.rejects(kv)) || tryAppend(chunk, kv, maxKeys, maxBytes));
+                if (nextKey == null && filter != null) {
+                    nextKey = filter.stopKey();
+                }
                 if (nextKey != null) {
                     break;
                 }

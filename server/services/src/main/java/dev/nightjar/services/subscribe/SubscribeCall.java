@@ -36,7 +36,7 @@ final class SubscribeCall extends ServerStreamCall<SubscribeRequest> {
     protected Status malformed(InvalidProtocolBufferException cause) {
         return Status.INVALID_ARGUMENT.withDescription(
                 cause instanceof TooManyElementsException
-                        ? "ranges: must have from 1 to " + SubscribeOptions.MAX_RANGES + " elements"
+                        ? "ranges: " + SubscribeOptions.SIZE_LIMIT
                         : "request: not a valid SubscribeRequest: " + cause.getMessage());
     }
 
@@ -54,7 +54,7 @@ final class SubscribeCall extends ServerStreamCall<SubscribeRequest> {
             if (!retryAfterBarrier()) {
                 fail(denied);
             }
-        } else if (tryAddWatcher(WatcherMemory.bytesOf(options.ranges()) + SUBSCRIPTION_BYTES)) {
+        } else if (tryAddWatcher(WatcherMemory.bytesOf(options.keys()) + SUBSCRIPTION_BYTES)) {
             call.memory().request().release();
             subscriber = new Subscriber(call, authorization, options, context, this::finish);
             subscriber.open();

@@ -4,8 +4,10 @@
  */
 package dev.nightjar.services.subscribe;
 
+import com.google.protobuf.ByteString;
+import dev.nightjar.base.KeyPattern;
 import dev.nightjar.mvcc.range.KeyRange;
-import dev.nightjar.mvcc.range.KeyRangeSet;
+import dev.nightjar.mvcc.range.KeySelector;
 import dev.nightjar.proto.v1.SubscribeRequest;
 import dev.nightjar.state.ApiError;
 import dev.nightjar.state.auth.Access;
@@ -24,14 +26,16 @@ import org.jspecify.annotations.Nullable;
 
 /** A valid request. */
 record SubscribeOptions(
-        KeyRangeSet ranges,
+        KeySelector keys,
         EventFormat format,
         boolean prevKv,
         long bookmarkIntervalNanos,
         long changesAfter,
         @Nullable ResumeToken resumeToken) {
-    /** The largest number of ranges in a request. */
+    /** The largest number of ranges and patterns in a request. */
     static final int MAX_RANGES = 128;
+
+    static final String SIZE_LIMIT = "must have from 1 to " + MAX_RANGES + " elements together with patterns";
 
     private static final long MIN_BOOKMARK_MILLIS = 10;
     private static final long MAX_BOOKMARK_MILLIS = 3_600_000;
@@ -44,7 +48,11 @@ record SubscribeOptions(
      * @throws StatusException with {@code INVALID_ARGUMENT} and a description that starts with the field's name
      */
     static SubscribeOptions of(SubscribeRequest request, int maxKeyBytes) throws StatusException {
-        KeyRangeSet ranges = parseRanges(request, maxKeyBytes);
+        int count = request.getRangesCount() + request.getPatternsCount();
+        if (count == 0 || count > MAX_RANGES) {
+            throw invalid("ranges", SIZE_LIMIT + ", got " + count);
+        }
+        KeySelector keys = KeySelector.of(parseRanges(request, maxKeyBytes), parsePatterns(request));
         ResumeToken token = ResumeToken.parse(request.getResumeToken());
         if (token == null && !request.getResumeToken().isEmpty()) {
             throw invalid("resume_token", "malformed; pass the token of a response unchanged, or none for a snapshot");
@@ -59,7 +67,7 @@ record SubscribeOptions(
                     "must be 0 or from " + MIN_BOOKMARK_MILLIS + " to " + MAX_BOOKMARK_MILLIS + ", got " + millis);
         }
         return new SubscribeOptions(
-                ranges,
+                keys,
                 new EventFormat(request.getKeysOnly(), request.getTimes(), request.getAuthors()),
                 request.getPrevKv(),
                 TimeUnit.MILLISECONDS.toNanos(millis),
@@ -67,11 +75,8 @@ record SubscribeOptions(
                 token);
     }
 
-    private static KeyRangeSet parseRanges(SubscribeRequest request, int maxKeyBytes) throws StatusException {
+    private static List<KeyRange> parseRanges(SubscribeRequest request, int maxKeyBytes) throws StatusException {
         int count = request.getRangesCount();
-        if (count == 0 || count > MAX_RANGES) {
-            throw invalid("ranges", "must have from 1 to " + MAX_RANGES + " elements, got " + count);
-        }
         List<KeyRange> ranges = new ArrayList<>(count);
         long keyBytes = 0;
         for (int i = 0; i < count; i++) {
@@ -94,7 +99,20 @@ record SubscribeOptions(
             }
             ranges.add(range);
         }
-        return KeyRangeSet.of(ranges);
+        return ranges;
+    }
+
+    private static List<KeyPattern> parsePatterns(SubscribeRequest request) throws StatusException {
+        byte[] prefix = request.getPatternPrefix().toByteArray();
+        List<KeyPattern> patterns = new ArrayList<>();
+        for (ByteString text : request.getPatternsList()) {
+            try {
+                patterns.add(KeyPattern.parse(prefix, text.toByteArray()));
+            } catch (IllegalArgumentException e) {
+                throw invalid("patterns[" + patterns.size() + "]", String.valueOf(e.getMessage()));
+            }
+        }
+        return patterns;
     }
 
     private static StatusException invalid(String field, String problem) {
@@ -118,10 +136,14 @@ record SubscribeOptions(
             throw new IllegalStateException("every JDK has SHA-256", e);
         }
         digest.update((byte) ((keysOnly() ? 1 : 0) | (prevKv ? 2 : 0) | (changesOnly() ? 4 : 0)));
-        for (KeyRange range : ranges.ranges()) {
+        for (KeyRange range : keys.ranges().ranges()) {
             byte[] end = range.upperBound();
             updateDelimited(digest, range.key());
             updateDelimited(digest, end == null ? new byte[0] : end);
+        }
+        for (KeyPattern pattern : keys.patterns()) {
+            updateDelimited(digest, new byte[0]); // no range has an empty key
+            updateDelimited(digest, pattern.toText());
         }
         return ByteBuffer.wrap(digest.digest()).getLong();
     }
@@ -131,12 +153,12 @@ record SubscribeOptions(
         digest.update(bytes);
     }
 
-    /** Returns null if the caller may read every range, and may write it if authors are requested. */
+    /** Returns null if the caller may read every range and the literal prefix of every pattern, and may write them if authors are requested. */
     @Nullable
     ApiError checkRead(RequestPermissions permissions) {
         AuthView view = permissions.view();
         Caller caller = permissions.caller();
-        for (KeyRange range : ranges.ranges()) {
+        for (KeyRange range : keys.scope().ranges()) {
             ApiError denied = view.checkKeys(caller, Access.READ, range.key(), range.rangeEnd());
             if (denied == null && format.authors()) {
                 denied = view.checkKeys(caller, Access.WRITE, range.key(), range.rangeEnd());

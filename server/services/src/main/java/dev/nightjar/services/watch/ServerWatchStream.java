@@ -241,7 +241,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
     }
 
     private void create(WatchCreate request) {
-        Admission admission = authorization.admitWatcher(WatcherMemory.bytesOf(request.ranges()));
+        Admission admission = authorization.admitWatcher(WatcherMemory.bytesOf(request.keys()));
         if (admission == Admission.GRANTED) {
             if (permit == null && !closed) {
                 permit = authorization.permit(this::revokeUnreadable, this::checkPermit);
@@ -339,7 +339,7 @@ final class ServerWatchStream implements RawCall.Listener, WatchSink, WatcherMem
         if (view.checkRoot(permissions.caller()) == null) {
             return null;
         }
-        List<Long> unreadable = stream.findWatchers(keys -> keys.ranges().stream()
+        List<Long> unreadable = stream.findWatchers(keys -> keys.scope().ranges().stream()
                 .anyMatch(range ->
                         view.checkKeys(permissions.caller(), Access.READ, range.key(), range.rangeEnd()) != null));
         if (!unreadable.isEmpty()) {

@@ -87,6 +87,20 @@ final class SubscribePermissionTest {
         assertThat(subscribeAsAlice("a", "b").next().hasReset()).isTrue();
     }
 
+    @Test
+    void a_pattern_needs_its_literal_prefix_for_as_long_as_it_runs() throws Exception {
+        assertThat(matchAsAlice("*/a").end().getCode()).isEqualTo(Status.Code.PERMISSION_DENIED);
+        TestSubscription subscription = matchAsAlice("b*/a").synced();
+
+        revoke(Revocation.PERMISSION);
+
+        assertThat(subscription.end().getCode()).isEqualTo(Status.Code.PERMISSION_DENIED);
+    }
+
+    private TestSubscription matchAsAlice(String pattern) throws Exception {
+        return member.subscribe(prefixes().addPatterns(bytes(pattern)).build().toByteArray(), member.login("alice"));
+    }
+
     @ParameterizedTest
     @EnumSource
     void a_revocation_ends_the_streams_that_need_the_permission(Revocation revocation) throws Exception {

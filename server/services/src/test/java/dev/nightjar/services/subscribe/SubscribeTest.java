@@ -81,6 +81,48 @@ final class SubscribeTest {
     }
 
     @Test
+    void patterns_select_the_snapshot_and_the_changes_beside_ranges() throws Exception {
+        List<String> keys = List.of("a", "n/1/a", "n/1/b", "n/1/x/a", "n/2/a", "n/2/b", "z/a");
+        member.put("1", keys);
+        TestSubscription subscription =
+                member.subscribe(prefixes("n/2").addPatterns(bytes("n/*/a")).addPatterns(bytes("z/**")));
+
+        assertThat(describe(subscription.readTo(2)))
+                .containsExactly("reset INITIAL", "snapshot n/1/a=1 n/2/a=1 n/2/b=1 z/a=1", "synced @2");
+        member.put("n/1/b", "2");
+        member.put("3", keys.reversed());
+        assertThat(describe(subscription.next())).isEqualTo("changes z/a=3 n/2/b=3 n/2/a=3 n/1/a=3 @4");
+    }
+
+    @Test
+    void a_token_is_bound_to_its_patterns_but_not_to_their_order_or_spelling() throws Exception {
+        String token = currentToken(prefixes().addPatterns(bytes("a/*")).addPatterns(bytes("b/*")));
+        SubscribeRequest.Builder resumed = prefixes().setResumeToken(token).addPatterns(bytes("\\x62/*"));
+
+        assertThat(describe(member.subscribe(resumed).next())).isEqualTo("reset DIVERGED");
+        assertThat(describe(member.subscribe(resumed.addPatterns(bytes("a/*"))).next()))
+                .isEqualTo("bookmark @1");
+    }
+
+    @Test
+    void a_sparse_snapshot_takes_several_reads_and_matches_keys_of_any_length() throws Exception {
+        String name = "k".repeat(100_000);
+        List<String> keys =
+                Stream.of("a", "b", "c").map(folder -> folder + "/" + name).toList();
+        for (String key : keys) {
+            member.put("", List.of(key + "1", key + "2"));
+        }
+        member.fill("b/", 2000, 1);
+
+        for (String pattern : List.of("**/k*2", "**/" + "*k".repeat(14) + "*2")) {
+            assertThat(entries(member.subscribe(prefixes().addPatterns(bytes(pattern)))
+                            .readUntil(SubscribeResponse::hasSynced)))
+                    .extracting(kv -> kv.getKey().toStringUtf8())
+                    .isEqualTo(keys.stream().map(key -> key + "2").toList());
+        }
+    }
+
+    @Test
     void empty_ranges_have_no_snapshot_chunk() throws Exception {
         assertThat(describe(member.subscribe(prefixes("a", "c")).readTo(1)))
                 .containsExactly("reset INITIAL", "synced @1");
@@ -382,6 +424,8 @@ final class SubscribeTest {
         fields.put(prefixes().addRanges(range("b", "a")), "ranges[0].range_end");
         fields.put(prefixes().addRanges(range("k".repeat(MAX_REQUEST_BYTES + 1), "")), "ranges[0].key");
         fields.put(prefixes().addRanges(range("a", "k".repeat(MAX_REQUEST_BYTES))), "ranges[0].range_end");
+        fields.put(prefixes("a").addAllPatterns(Collections.nCopies(128, bytes("*"))), "ranges");
+        fields.put(prefixes().addPatterns(bytes("*")).addPatterns(bytes("a**")), "patterns[1]");
         fields.put(prefixes("a").setChangesAfter(-1), "changes_after");
         fields.put(prefixes("a").setResumeToken("1"), "resume_token");
         for (long millis : new long[] {-1, 9, 3_600_001, Long.MAX_VALUE}) {

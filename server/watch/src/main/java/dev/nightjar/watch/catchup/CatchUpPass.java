@@ -7,7 +7,7 @@ package dev.nightjar.watch.catchup;
 import dev.nightjar.fs.DiskReads;
 import dev.nightjar.mvcc.Change;
 import dev.nightjar.mvcc.Change.RetainedChanges;
-import dev.nightjar.mvcc.range.KeyRangeSet;
+import dev.nightjar.mvcc.range.KeySelector;
 import dev.nightjar.watch.match.MatchCollector;
 import dev.nightjar.watch.match.RangeIndex;
 import dev.nightjar.watch.match.WatchedRange;
@@ -40,7 +40,7 @@ public abstract sealed class CatchUpPass<W> permits HistoryScan, KeyLookup {
         private final W watcher;
         final long nextRevision;
 
-        private Entry(W watcher, KeyRangeSet keys, long nextRevision) {
+        private Entry(W watcher, KeySelector keys, long nextRevision) {
             super(keys);
             this.watcher = watcher;
             this.nextRevision = nextRevision;
@@ -81,7 +81,7 @@ public abstract sealed class CatchUpPass<W> permits HistoryScan, KeyLookup {
     }
 
     /** Adds a watcher before the pass runs. */
-    public final void add(W watcher, KeyRangeSet keys, long nextRevision, WatchOptions options) {
+    public final void add(W watcher, KeySelector keys, long nextRevision, WatchOptions options) {
         entries.add(new Entry<>(watcher, keys, nextRevision));
         needsPrevKv |= options.prevKv();
     }

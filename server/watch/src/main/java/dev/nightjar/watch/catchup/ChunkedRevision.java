@@ -7,7 +7,7 @@ package dev.nightjar.watch.catchup;
 import dev.nightjar.mvcc.Change;
 import dev.nightjar.mvcc.Retention;
 import dev.nightjar.mvcc.RevisionChanges;
-import dev.nightjar.mvcc.range.KeyRangeSet;
+import dev.nightjar.mvcc.range.KeySelector;
 import dev.nightjar.watch.model.EventBatch;
 import dev.nightjar.watch.model.WatchLimits;
 import dev.nightjar.watch.model.WatchOptions;
@@ -42,7 +42,7 @@ public final class ChunkedRevision {
 
     private final WatchHistory history;
     private final WatchLimits.Revision limits;
-    private final KeyRangeSet keys;
+    private final KeySelector keys;
     private final WatchOptions options;
     private final long firstRevision;
     private final long maxRevision;
@@ -75,7 +75,7 @@ public final class ChunkedRevision {
     public ChunkedRevision(
             WatchHistory history,
             WatchLimits.Revision limits,
-            KeyRangeSet keys,
+            KeySelector keys,
             WatchOptions options,
             long firstRevision,
             long noPrevKvRevision,

@@ -6,6 +6,7 @@ package dev.nightjar.watch.catchup;
 
 import dev.nightjar.mvcc.Change;
 import dev.nightjar.mvcc.ChangeSource;
+import dev.nightjar.mvcc.range.KeySelector;
 import dev.nightjar.watch.match.RangeIndex;
 import dev.nightjar.watch.match.WatchedRange;
 import dev.nightjar.watch.model.WatchLimits;
@@ -47,10 +48,11 @@ public final class KeyLookup<W> extends CatchUpPass<W> {
     private void lookUp(WatchedRange<Entry<W>> range) {
         long from = range.minRevision();
         visitedRevision = 0;
-        List<ChangeSource.Bounds> bounds = range.keys().ranges().stream()
+        KeySelector keys = range.keys();
+        List<ChangeSource.Bounds> bounds = keys.scope().ranges().stream()
                 .map(part -> new ChangeSource.Bounds(part.key(), part.upperBound()))
                 .toList();
-        long end = history.store().scanKeys(bounds, from, publishedRevision, change -> visit(range, change));
+        long end = history.store().scanKeys(bounds, from, publishedRevision, change -> visit(range, keys, change));
         if (end == ChangeSource.TOO_MANY_CHANGES) {
             denseRanges.add(range);
         } else if (end > from) {
@@ -58,14 +60,14 @@ public final class KeyLookup<W> extends CatchUpPass<W> {
         }
     }
 
-    private boolean visit(WatchedRange<Entry<W>> range, Change change) {
+    private boolean visit(WatchedRange<Entry<W>> range, KeySelector keys, Change change) {
         if (change.revision() != visitedRevision) {
             if (visitedRevision != 0 && isFull()) {
                 return false;
             }
             visitedRevision = change.revision();
         }
-        onChangeRead(change, collector.add(range, change));
+        onChangeRead(change, keys.contains(change.key()) && collector.add(range, change));
         return true;
     }
 

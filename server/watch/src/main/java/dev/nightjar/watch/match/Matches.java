@@ -97,15 +97,17 @@ public final class Matches {
         }
     }
 
-    /** Returns the changes of this and a disjoint range in their original order, up to the earlier cutoff. */
+    /** Returns the changes of this and another range, once each and in their original order, up to the earlier cutoff. */
     Matches merge(Matches other) {
         Matches merged = new Matches();
         int mine = 0;
         int theirs = 0;
         while (mine < size || theirs < other.size) {
-            boolean takeMine =
-                    theirs == other.size || (mine < size && ORDER.compare(changes[mine], other.changes[theirs]) < 0);
-            merged.add(takeMine ? changes[mine++] : other.changes[theirs++]);
+            int order =
+                    theirs == other.size ? -1 : mine == size ? 1 : ORDER.compare(changes[mine], other.changes[theirs]);
+            merged.add(order <= 0 ? changes[mine] : other.changes[theirs]);
+            mine += order <= 0 ? 1 : 0;
+            theirs += order >= 0 ? 1 : 0;
         }
         merged.limitTo(this);
         merged.limitTo(other);

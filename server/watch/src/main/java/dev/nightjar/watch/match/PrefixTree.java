@@ -9,123 +9,127 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A path-compressed radix tree of watched prefixes. One descent along a key visits every prefix of it.
+ * A path-compressed radix tree of prefixes. One descent along a key visits every prefix of it.
  *
  * <p>A prefix is also an interval, but most watched ranges are prefixes, and an interval tree takes 6 to 20 times as
  * long to match a key against them.
  *
- * <p>A child is either an inner node or, to save a node, the range itself. An inner node stands for the first
- * {@code depth} bytes of its {@code path}. It holds the range with exactly that prefix, if any, and its children
+ * <p>A child is either an inner node or, to save a node, the entry itself. An inner node stands for the first
+ * {@code depth} bytes of its {@code path}. It holds the entry with exactly that prefix, if any, and its children
  * ordered by their next byte:
  *
  * <pre>
  *   watched: "pods/a", "pods/b", "pods/", "nodes/x"
  *
  *   (root) ── n ── "nodes/x"
- *      └───── p ── (node "pods/" with its range) ── a ── "pods/a"
+ *      └───── p ── (node "pods/" with its entry) ── a ── "pods/a"
  *                               └────────────────── b ── "pods/b"
  * </pre>
  *
- * <p>Every node except the root holds at least two items, counting its range and its children.
+ * <p>Every node except the root holds at least two items, counting its entry and its children.
  */
-final class PrefixTree<M extends WatchedRange.Member<M>> {
+final class PrefixTree<E extends PrefixTree.Entry> {
+    /** What the tree holds. */
+    interface Entry {
+        /** Returns the prefix, which may be empty. */
+        byte[] key();
+    }
+
     private static final int MAX_EXCESS_BYTES = 64;
 
-    private final Node<M> root = new Node<>(new byte[0], 0);
+    private final Node<E> root = new Node<>(new byte[0], 0);
 
-    /** Adds a range unless an equal one exists, and returns the one that is in the tree. */
-    WatchedRange<M> insert(WatchedRange<M> range) {
-        Node<M> node = root;
-        while (range.key().length > node.depth) {
-            int index = node.find(range.key()[node.depth]);
+    /** Adds an entry unless an equal one exists, and returns the one that is in the tree. */
+    E insert(E entry) {
+        Node<E> node = root;
+        while (entry.key().length > node.depth) {
+            int index = node.find(entry.key()[node.depth]);
             if (index < 0) {
-                node.insertChild(index, range.key()[node.depth], range);
-                return range;
+                node.insertChild(index, entry.key()[node.depth], entry);
+                return entry;
             }
             Object child = node.child(index);
             byte[] path = pathOf(child);
             int depth = depthOf(child);
-            int commonLength = commonLength(range.key(), path, node.depth, Math.min(depth, range.key().length));
+            int commonLength = commonLength(entry.key(), path, node.depth, Math.min(depth, entry.key().length));
             if (commonLength == depth && child instanceof Node<?>) {
                 node = asNode(child);
                 continue;
             }
-            if (commonLength == depth && commonLength == range.key().length) {
-                return asRange(child);
+            if (commonLength == depth && commonLength == entry.key().length) {
+                return asEntry(child);
             }
-            Node<M> split = new Node<>(pathFor(path, commonLength), commonLength);
+            Node<E> split = new Node<>(pathFor(path, commonLength), commonLength);
             split.attach(child, path, depth);
             node.replaceChild(index, split);
-            split.attach(range, range.key(), range.key().length);
-            return range;
+            split.attach(entry, entry.key(), entry.key().length);
+            return entry;
         }
-        if (node.range == null) {
-            node.range = range;
+        if (node.entry == null) {
+            node.entry = entry;
         }
-        return node.range;
+        return node.entry;
     }
 
-    /** Visits the ranges that contain the key. */
-    void match(byte[] key, Consumer<WatchedRange<M>> visitor) {
-        Node<M> node = root;
-        while (key.length > node.depth) {
-            int index = node.find(key[node.depth]);
+    /** Visits the entries that the key has at an offset, shortest first. */
+    void match(byte[] key, int offset, Consumer<E> visitor) {
+        Node<E> node = root;
+        while (true) {
+            if (node.entry != null) {
+                visitor.accept(node.entry);
+            }
+            int from = offset + node.depth;
+            int index = from < key.length ? node.find(key[from]) : -1;
             if (index < 0) {
                 return;
             }
             Object child = node.child(index);
-            if (child instanceof WatchedRange<?>) {
-                WatchedRange<M> range = asRange(child);
-                if (range.contains(key)) {
-                    visitor.accept(range);
-                }
+            int depth = depthOf(child);
+            if (offset + depth > key.length
+                    || !Arrays.equals(key, from, offset + depth, pathOf(child), node.depth, depth)) {
                 return;
             }
-            Node<M> next = asNode(child);
-            if (key.length < next.depth
-                    || !Arrays.equals(key, node.depth, next.depth, next.path, node.depth, next.depth)) {
+            if (!(child instanceof Node<?>)) {
+                visitor.accept(asEntry(child));
                 return;
             }
-            if (next.range != null) {
-                visitor.accept(next.range);
-            }
-            node = next;
+            node = asNode(child);
         }
     }
 
-    void remove(WatchedRange<M> range) {
-        Node<M> parent = root;
-        Node<M> node = root;
-        while (range.key().length > node.depth) {
-            int index = node.find(range.key()[node.depth]);
+    void remove(E entry) {
+        Node<E> parent = root;
+        Node<E> node = root;
+        while (entry.key().length > node.depth) {
+            int index = node.find(entry.key()[node.depth]);
             if (index < 0) {
-                throw new IllegalStateException("range is not in the tree");
+                throw new IllegalStateException("entry is not in the tree");
             }
             Object child = node.child(index);
-            if (child == range) {
+            if (child == entry) {
                 node.removeChild(index);
                 collapse(parent, node);
                 return;
             }
             if (!(child instanceof Node<?>)) {
-                throw new IllegalStateException("range is not in the tree");
+                throw new IllegalStateException("entry is not in the tree");
             }
             parent = node;
             node = asNode(child);
         }
-        if (node.range != range) {
-            throw new IllegalStateException("range is not in the tree");
+        if (node.entry != entry) {
+            throw new IllegalStateException("entry is not in the tree");
         }
-        node.range = null;
+        node.entry = null;
         collapse(parent, node);
     }
 
     boolean isEmpty() {
-        return root.childCount() == 0;
+        return root.childCount() == 0 && root.entry == null;
     }
 
     /** Replaces a node that has only one item left by that item. */
-    private void collapse(Node<M> parent, Node<M> node) {
+    private void collapse(Node<E> parent, Node<E> node) {
         if (node == root) {
             return;
         }
@@ -149,21 +153,21 @@ final class PrefixTree<M extends WatchedRange.Member<M>> {
     }
 
     private static byte[] pathOf(Object child) {
-        return child instanceof Node<?> node ? node.path : ((WatchedRange<?>) child).key();
+        return child instanceof Node<?> node ? node.path : ((Entry) child).key();
     }
 
     private static int depthOf(Object child) {
-        return child instanceof Node<?> node ? node.depth : ((WatchedRange<?>) child).key().length;
+        return child instanceof Node<?> node ? node.depth : ((Entry) child).key().length;
     }
 
     @SuppressWarnings("unchecked")
-    private Node<M> asNode(Object child) {
-        return (Node<M>) child;
+    private Node<E> asNode(Object child) {
+        return (Node<E>) child;
     }
 
     @SuppressWarnings("unchecked")
-    private WatchedRange<M> asRange(Object child) {
-        return (WatchedRange<M>) child;
+    private E asEntry(Object child) {
+        return (E) child;
     }
 
     /** Returns the number of inner nodes. Visible for testing. */
@@ -172,19 +176,19 @@ final class PrefixTree<M extends WatchedRange.Member<M>> {
     }
 
     /** An inner node. Its arrays have no spare capacity, because there are many nodes and few updates. */
-    private static final class Node<M extends WatchedRange.Member<M>> {
+    private static final class Node<E extends Entry> {
 
         private static final byte[] NO_LABELS = {};
         private static final Object[] NO_CHILDREN = {};
 
-        /** Usually the key array of a range below this node; only the first {@link #depth} bytes are significant. */
+        /** Usually the key array of an entry below this node; only the first {@link #depth} bytes are significant. */
         final byte[] path;
 
         final int depth;
 
-        /** The range whose prefix is exactly this node's path. */
+        /** The entry whose prefix is exactly this node's path. */
         @Nullable
-        WatchedRange<M> range;
+        E entry;
 
         private byte[] labels = NO_LABELS;
         private Object[] children = NO_CHILDREN;
@@ -234,22 +238,22 @@ final class PrefixTree<M extends WatchedRange.Member<M>> {
             children = newChildren;
         }
 
-        /** Adds a node or range as a child, or as this node's own range if the depths are equal. */
+        /** Adds a node or entry as a child, or as this node's own entry if the depths are equal. */
         @SuppressWarnings("unchecked")
         void attach(Object child, byte[] childPath, int childDepth) {
             if (childDepth > depth) {
                 byte label = childPath[depth];
                 insertChild(find(label), label, child);
             } else {
-                range = (WatchedRange<M>) child;
+                entry = (E) child;
             }
         }
 
         /** Returns the node's only item, or null if it has several. */
         @Nullable
         Object onlyItem() {
-            if (range != null) {
-                return children.length == 0 ? range : null;
+            if (entry != null) {
+                return children.length == 0 ? entry : null;
             }
             return children.length == 1 ? children[0] : null;
         }

@@ -12,11 +12,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the watched ranges that contain a key; the counterpart of the key map and interval tree in etcd's
- * {@code watcherGroup}. Each {@code KeyRange.Kind} has its own data structure.
+ * {@code watcherGroup}. Each {@code KeyRange.Kind} has its own data structure, and so do patterns.
  */
 public final class RangeIndex<M extends WatchedRange.Member<M>> {
     private final KeyTable<M> keys;
-    private final PrefixTree<M> prefixes = new PrefixTree<>();
+    private final PrefixTree<WatchedRange<M>> prefixes = new PrefixTree<>();
+    private final PatternTree<M> patterns = new PatternTree<>();
     private final IntervalTree<M> intervals;
     private final TreeMap<byte[], WatchedRange<M>> openEnded = new TreeMap<>(Arrays::compareUnsigned);
     private final long seed;
@@ -77,7 +78,8 @@ public final class RangeIndex<M extends WatchedRange.Member<M>> {
     }
 
     private void matchSingleRanges(byte[] key, Consumer<WatchedRange<M>> visitor) {
-        prefixes.match(key, visitor);
+        prefixes.match(key, 0, visitor);
+        patterns.match(key, visitor);
         WatchedRange<M> single = keys.get(key);
         if (single != null) {
             visitor.accept(single);
@@ -89,7 +91,12 @@ public final class RangeIndex<M extends WatchedRange.Member<M>> {
     }
 
     boolean hasNoRanges() {
-        return keys.isEmpty() && prefixes.isEmpty() && intervals.isEmpty() && openEnded.isEmpty() && sets == null;
+        return keys.isEmpty()
+                && prefixes.isEmpty()
+                && patterns.isEmpty()
+                && intervals.isEmpty()
+                && openEnded.isEmpty()
+                && sets == null;
     }
 
     /** Adds a range unless an equal one exists, and returns the one that is in the index. */
@@ -99,6 +106,9 @@ public final class RangeIndex<M extends WatchedRange.Member<M>> {
                 sets = new RangeSetIndex<>(seed);
             }
             return sets.insert(set);
+        }
+        if (range instanceof WatchedPattern<M> pattern) {
+            return patterns.insert(pattern);
         }
         return switch (range.kind()) {
             case SINGLE -> keys.insert(range);
@@ -114,6 +124,10 @@ public final class RangeIndex<M extends WatchedRange.Member<M>> {
             if (sets.isEmpty()) {
                 sets = null;
             }
+            return;
+        }
+        if (range instanceof WatchedPattern<M> pattern) {
+            patterns.remove(pattern);
             return;
         }
         switch (range.kind()) {

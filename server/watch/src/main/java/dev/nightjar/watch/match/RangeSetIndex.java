@@ -4,7 +4,7 @@
  */
 package dev.nightjar.watch.match;
 
-import dev.nightjar.mvcc.range.KeyRangeSet;
+import dev.nightjar.mvcc.range.KeySelector;
 import dev.nightjar.watch.match.WatchedRangeSet.Part;
 import java.util.List;
 import java.util.Map;
@@ -12,7 +12,7 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /**
- * Finds the {@link WatchedRangeSet}s that contain a key. Their ranges are indexed separately, so a key that is between
+ * Finds the {@link WatchedRangeSet}s that contain a key. Their ranges and patterns are indexed separately, so a key that is between
  * the ranges of a set costs that set nothing.
  *
  * <pre>
@@ -24,8 +24,9 @@ import java.util.function.Consumer;
  * </pre>
  */
 final class RangeSetIndex<M extends WatchedRange.Member<M>> {
-    private final Map<KeyRangeSet, WatchedRangeSet<M>> sets = new TreeMap<>();
+    private final Map<KeySelector, WatchedRangeSet<M>> sets = new TreeMap<>();
     private final RangeIndex<Part<M>> parts;
+    private long matchedKeys;
 
     RangeSetIndex(long seed) {
         parts = new RangeIndex<>(seed);
@@ -37,9 +38,7 @@ final class RangeSetIndex<M extends WatchedRange.Member<M>> {
         if (existing != null) {
             return existing;
         }
-        set.parts = set.keys().ranges().stream()
-                .map(range -> new Part<>(set, range))
-                .toList();
+        set.parts = set.keys().parts().map(keys -> new Part<>(set, keys)).toList();
         set.parts.forEach(parts::add);
         return set;
     }
@@ -50,11 +49,15 @@ final class RangeSetIndex<M extends WatchedRange.Member<M>> {
         set.parts = List.of();
     }
 
-    /** Visits the sets that contain the key; each of them once, because the ranges of a set are disjoint. */
+    /** Visits the sets that contain the key, each of them once. */
     void match(byte[] key, Consumer<WatchedRange<M>> visitor) {
+        matchedKeys++;
         parts.match(key, range -> {
             for (Part<M> part = range.first(); part != null; part = part.next()) {
-                visitor.accept(part.set);
+                if (part.set.visitedFor != matchedKeys) { // patterns can overlap
+                    part.set.visitedFor = matchedKeys;
+                    visitor.accept(part.set);
+                }
             }
         });
     }

@@ -5,16 +5,17 @@
 package dev.nightjar.watch.match;
 
 import dev.nightjar.mvcc.range.KeyRange;
-import dev.nightjar.mvcc.range.KeyRangeSet;
+import dev.nightjar.mvcc.range.KeySelector;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A distinct key range, or a {@linkplain WatchedRangeSet set of ranges}, and the list of its members. Changes are
+ * A distinct key range, a {@linkplain WatchedPattern pattern} or a {@linkplain WatchedRangeSet set of them}, and the list of its members. Changes are
  * collected once per range, so a thousand watchers of one key share one {@link Matches}. Inheriting the range instead
  * of referencing it saves an object per watcher.
  */
-public sealed class WatchedRange<M extends WatchedRange.Member<M>> extends KeyRange permits WatchedRangeSet {
+public sealed class WatchedRange<M extends WatchedRange.Member<M>> extends KeyRange implements PrefixTree.Entry
+        permits WatchedPattern, WatchedRangeSet {
     private static final KeyRange SMALLEST = Objects.requireNonNull(KeyRange.of(new byte[0], new byte[0]));
 
     /**
@@ -29,8 +30,14 @@ public sealed class WatchedRange<M extends WatchedRange.Member<M>> extends KeyRa
         @Nullable
         M previous;
 
-        protected Member(KeyRangeSet keys) {
-            range = keys.size() == 1 ? new WatchedRange<>(keys.span()) : new WatchedRangeSet<>(keys);
+        protected Member(KeySelector keys) {
+            if (keys.size() > 1) {
+                range = new WatchedRangeSet<>(keys);
+            } else {
+                range = keys.patterns().isEmpty()
+                        ? new WatchedRange<>(keys.ranges().span())
+                        : new WatchedPattern<>(keys);
+            }
         }
 
         /** Returns the member's range, which is shared with other members once it has been added to an index. */
@@ -89,8 +96,8 @@ public sealed class WatchedRange<M extends WatchedRange.Member<M>> extends KeyRa
     }
 
     /** Returns the watched keys. */
-    public KeyRangeSet keys() {
-        return KeyRangeSet.of(this);
+    public KeySelector keys() {
+        return KeySelector.of(this);
     }
 
     public @Nullable M first() {

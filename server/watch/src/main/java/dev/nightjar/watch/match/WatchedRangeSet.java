@@ -5,37 +5,40 @@
 package dev.nightjar.watch.match;
 
 import dev.nightjar.mvcc.range.KeyRange;
-import dev.nightjar.mvcc.range.KeyRangeSet;
+import dev.nightjar.mvcc.range.KeySelector;
 import java.util.List;
 
 /**
- * A distinct set of two or more ranges and the list of its members. As a {@link KeyRange} it is the span of the set,
- * which is never used for matching: while the set is in a {@link RangeIndex}, each of its ranges is indexed as a
+ * A distinct set of two or more ranges or patterns, and the list of its members. As a {@link KeyRange} it is the span of the set,
+ * which is never used for matching: while the set is in a {@link RangeIndex}, each of them is indexed as a
  * {@link Part}.
  */
 final class WatchedRangeSet<M extends WatchedRange.Member<M>> extends WatchedRange<M> {
-    /** The index entry for one range of a set. */
+    /** The index entry for one range or pattern of a set. */
     static final class Part<M extends Member<M>> extends Member<Part<M>> {
         final WatchedRangeSet<M> set;
 
-        Part(WatchedRangeSet<M> set, KeyRange range) {
-            super(KeyRangeSet.of(range));
+        Part(WatchedRangeSet<M> set, KeySelector keys) {
+            super(keys);
             this.set = set;
         }
     }
 
-    private final KeyRangeSet keys;
+    private final KeySelector keys;
 
     /** Empty unless the set is in an index. */
     List<Part<M>> parts = List.of();
 
-    WatchedRangeSet(KeyRangeSet keys) {
-        super(keys.span());
+    /** The number of the last key for which {@link RangeSetIndex#match} has visited this set. */
+    long visitedFor;
+
+    WatchedRangeSet(KeySelector keys) {
+        super(keys.scope().span());
         this.keys = keys;
     }
 
     @Override
-    public KeyRangeSet keys() {
+    public KeySelector keys() {
         return keys;
     }
 }

@@ -31,7 +31,7 @@ final class ChunkedRevisionTest {
             ChunkedRevision response = new ChunkedRevision(
                     new WatchHistory(store.changes(), new EventHistory(1 << 20, revision)),
                     new WatchLimits.Revision(400, 1000, 10, 2),
-                    RangeSets.parse("a..z"),
+                    RangeSets.selector("a..z"),
                     new WatchOptions(false, false, false, true, fragment),
                     revision,
                     0,

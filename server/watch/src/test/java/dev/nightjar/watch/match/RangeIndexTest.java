@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.mvcc.range.KeyRange;
-import dev.nightjar.mvcc.range.KeyRangeSet;
+import dev.nightjar.mvcc.range.KeySelector;
 import dev.nightjar.mvcc.range.KeyText;
 import dev.nightjar.watch.Seeds;
 import java.nio.charset.StandardCharsets;
@@ -27,7 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class RangeIndexTest {
     private static final class Member extends WatchedRange.Member<Member> {
         Member(KeyRange range) {
-            super(KeyRangeSet.of(range));
+            super(KeySelector.of(range));
         }
     }
 
@@ -171,7 +171,7 @@ class RangeIndexTest {
 
     @Test
     void prefix_tree_has_nodes_only_at_branches() {
-        PrefixTree<Member> tree = new PrefixTree<>();
+        PrefixTree<WatchedRange<Member>> tree = new PrefixTree<>();
         List<WatchedRange<Member>> ranges = new ArrayList<>();
         for (String prefix : new String[] {"pods/a", "pods/b", "pods/bb", "nodes/x", "p"}) {
             WatchedRange<Member> watched = new WatchedRange<>(range(prefix, endOf(prefix)));

@@ -23,7 +23,7 @@ class RangeSetMatchingTest {
 
     private static final class Member extends WatchedRange.Member<Member> {
         Member(String ranges) {
-            super(RangeSets.parse(ranges));
+            super(RangeSets.selector(ranges));
         }
     }
 

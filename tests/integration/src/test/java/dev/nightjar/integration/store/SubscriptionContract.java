@@ -13,6 +13,7 @@ import dev.nightjar.Event;
 import dev.nightjar.InvalidRequestException;
 import dev.nightjar.KeyRange;
 import dev.nightjar.KeyValue;
+import dev.nightjar.LocalCache;
 import dev.nightjar.Op;
 import dev.nightjar.Store;
 import dev.nightjar.Subscription;
@@ -26,6 +27,7 @@ import dev.nightjar.UnavailableException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
@@ -34,6 +36,8 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -73,6 +77,66 @@ abstract class SubscriptionContract {
     }
 
     @Test
+    void patterns_select_the_snapshot_and_the_changes_within_a_namespace() throws Exception {
+        Store tenant = store.withNamespace("t*");
+        Op[] puts = Stream.of("a", "b/a", "b/b", "c/*", "c/x", "d")
+                .map(key -> Op.put(key, "1"))
+                .toArray(Op[]::new);
+        tenant.txn(Op.when().then(puts));
+        Subscription selected = Subscription.key("d").withPattern("**/a").withPattern("*/" + Subscription.quote("*"));
+        Reader reader = new Reader();
+        tenant.subscribe(selected.withBookmarkInterval(Duration.ofHours(1))).subscribe(reader);
+
+        assertThat(snapshotKeys(reader)).containsExactly("a", "b/a", "c/*", "d");
+        store.put("tx/a", "1");
+        tenant.put("b/b", "1");
+        tenant.txn(Op.when().then(puts));
+        assertThat(((Changes) reader.next()).events())
+                .extracting(event -> event.key().toString())
+                .containsExactly("a", "b/a", "c/*", "d");
+    }
+
+    @Test
+    void snapshot_of_a_pattern_finds_the_matches_between_what_it_skips() throws Exception {
+        List<String> expected = new ArrayList<>();
+        for (int node = 0; node < 10; node++) {
+            String folder = "nodes/" + node + "/pods/";
+            store.txn(Op.when()
+                    .then(IntStream.range(0, 10 * node + 1)
+                            .mapToObj(pod -> Op.put(folder + pod, ""))
+                            .toArray(Op[]::new)));
+            if (node >= 3) {
+                expected.add(folder + "25");
+            }
+        }
+        assertThat(snapshotKeys(subscribe(Subscription.pattern("nodes/*/pods/25"))))
+                .isEqualTo(expected);
+    }
+
+    @Test
+    void cache_of_a_pattern_gets_past_writes_that_do_not_match() {
+        store.put("s/a/config", "1");
+        try (LocalCache cache = store.cache(Subscription.pattern("s/*/config"))) {
+            store.put("s/b/config", "1");
+            store.put("s/b/other", "1");
+            assertThat(cache.awaitRevision(store.put("z", "1").revision())
+                            .entries()
+                            .keySet())
+                    .containsExactly(Bytes.of("s/a/config"), Bytes.of("s/b/config"));
+        }
+    }
+
+    private static List<String> snapshotKeys(Reader reader) throws InterruptedException {
+        List<String> keys = new ArrayList<>();
+        for (SubscriptionMessage message = reader.next(); !(message instanceof Synced); message = reader.next()) {
+            if (message instanceof SnapshotChunk chunk) {
+                chunk.entries().forEach(entry -> keys.add(entry.key().toString()));
+            }
+        }
+        return keys;
+    }
+
+    @Test
     void events_have_the_time_and_the_author_if_requested_and_recorded() throws Exception {
         Subscription plain = fromNow(Subscription.key("a"));
         Instant before = Instant.now().truncatedTo(ChronoUnit.MILLIS);
@@ -99,7 +163,9 @@ abstract class SubscriptionContract {
         Subscription all =
                 Subscription.key("a").withTimes().withAuthors().withKeysOnly().withPrevious();
         assertThat(all.withTimes()).isEqualTo(all);
-        assertThat(all).isEqualTo(new Subscription(all.ranges(), true, true, "", all.bookmarkInterval(), true, true));
+        assertThat(all)
+                .isEqualTo(
+                        new Subscription(all.ranges(), List.of(), true, true, "", all.bookmarkInterval(), true, true));
     }
 
     /** Without progress responses, the client receives those too. */
@@ -163,6 +229,9 @@ abstract class SubscriptionContract {
 
     @Test
     void rejection_and_server_close_are_signalled_without_demand() {
+        assertThat(subscribe(Subscription.pattern("a**")).error.join())
+                .isInstanceOf(InvalidRequestException.class)
+                .hasMessageContaining("patterns[0]: ** must be a whole segment");
         assertThat(subscribe(Subscription.key("")).error.join()).isInstanceOf(InvalidRequestException.class);
         assertThat(subscribe(Subscription.key("a").withResumeToken(server.lacksSubscribe() ? "etcd.1" : "1"))
                         .error

@@ -75,7 +75,7 @@ final class Simulation implements AutoCloseable {
     /** Runs the simulation and returns the cases that occurred. */
     Set<Situation> run() throws StartupException {
         for (int i = 0; i < SUBSCRIBERS; i++) {
-            subscribers.add(newSubscriber(keys.ranges(MAX_RANGES)));
+            subscribers.add(newRandomSubscriber());
         }
         List<Episode> episodes = new ArrayList<>(List.of(
                 this::cutSnapshot,
@@ -152,7 +152,7 @@ final class Simulation implements AutoCloseable {
                 case 4, 5, 6 -> subscriber.connect(address(healthyMember(random)));
                 case 7 -> {
                     subscriber.close();
-                    subscribers.set(index, newSubscriber(keys.ranges(MAX_RANGES)));
+                    subscribers.set(index, newRandomSubscriber());
                 }
                 case 8, 9 -> catchUp(subscriber);
                 case 10, 11, 12, 13, 14, 15, 16, 17 -> poll(subscriber, 1 << random.nextInt(7));
@@ -316,6 +316,13 @@ final class Simulation implements AutoCloseable {
         writer.deleteBulk();
         writer.compact(model.revision());
         awaitApplied();
+    }
+
+    private Subscriber newRandomSubscriber() {
+        List<ByteString> patterns = keys.patterns();
+        List<KeyRange> ranges =
+                patterns.isEmpty() || random.nextBoolean() ? keys.ranges(MAX_RANGES - patterns.size()) : List.of();
+        return newSubscriber(ranges, request -> request.addAllPatterns(patterns));
     }
 
     private Subscriber newSubscriber(List<KeyRange> ranges) {

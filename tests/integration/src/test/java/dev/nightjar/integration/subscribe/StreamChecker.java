@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.function.Predicate;
 
 /**
  * Checks the responses of one Subscribe call against {@code subscription.proto} and a {@link StoreModel}. Not
@@ -45,6 +46,7 @@ final class StreamChecker {
 
     private final SubscribeRequest request;
     private final List<KeyRange> ranges;
+    private final List<Predicate<ByteString>> patterns;
     private final StoreModel model;
     private final Set<Situation> situations;
     private final boolean diverged;
@@ -63,6 +65,8 @@ final class StreamChecker {
         this.ranges = request.getRangesList().stream()
                 .map(range -> new KeyRange(range.getKey(), range.getRangeEnd()))
                 .toList();
+        this.patterns =
+                request.getPatternsList().stream().map(RandomKeys::matcher).toList();
         this.model = model;
         this.situations = situations;
         this.revision = model.revisionOf(request.getResumeToken(), this.request);
@@ -230,7 +234,8 @@ final class StreamChecker {
     }
 
     private boolean isSubscribed(KeyValue kv) {
-        return ranges.stream().anyMatch(range -> range.contains(kv.getKey()));
+        return ranges.stream().anyMatch(range -> range.contains(kv.getKey()))
+                || patterns.stream().anyMatch(pattern -> pattern.test(kv.getKey()));
     }
 
     private KeyValue project(KeyValue kv) {

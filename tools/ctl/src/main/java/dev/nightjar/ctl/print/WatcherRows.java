@@ -6,7 +6,6 @@ package dev.nightjar.ctl.print;
 
 import dev.nightjar.cli.text.Numbers;
 import dev.nightjar.cli.text.Quoted;
-import dev.nightjar.proto.v1.KeyRange;
 import dev.nightjar.proto.v1.ListWatchersResponse;
 import dev.nightjar.proto.v1.StreamInfo;
 import dev.nightjar.proto.v1.WatcherInfo;
@@ -17,6 +16,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /** The table of the {@code watchers} command. */
 final class WatcherRows {
@@ -35,6 +35,9 @@ final class WatcherRows {
 
     private static final int KEY_COLUMN = COLUMNS.indexOf("KEY");
 
+    /** The cells of one range or pattern. */
+    private record Keys(String key, String rangeEnd) {}
+
     private WatcherRows() {}
 
     /** Returns the line that summarizes all watchers of the member. */
@@ -45,32 +48,40 @@ final class WatcherRows {
                 + ", queued " + Numbers.size(totals.getQueuedBytes());
     }
 
-    /** Returns a row for each watcher, followed by one for each of its further ranges. */
+    /** Returns a row for each watcher, followed by one for each of its further ranges and patterns. */
     static List<List<String>> of(ListWatchersResponse response) {
         Map<Long, StreamInfo> streams = new HashMap<>();
         response.getStreamsList().forEach(stream -> streams.put(stream.getId(), stream));
         List<List<String>> rows = new ArrayList<>();
         for (WatcherInfo watcher : response.getWatchersList()) {
-            rows.add(row(watcher, streams.getOrDefault(watcher.getStreamId(), StreamInfo.getDefaultInstance())));
-            watcher.getRangesList().stream()
-                    .skip(1)
-                    .forEach(range -> rows.add(
-                            continuation(Quoted.ifNeeded(range.getKey()), Quoted.ifNeeded(range.getRangeEnd()))));
+            List<Keys> keys = keysOf(watcher);
+            StreamInfo stream = streams.getOrDefault(watcher.getStreamId(), StreamInfo.getDefaultInstance());
+            rows.add(row(watcher, stream, keys.isEmpty() ? new Keys("", "") : keys.getFirst()));
+            keys.stream().skip(1).map(WatcherRows::continuation).forEach(rows::add);
             if (watcher.getTruncated()) {
-                rows.add(continuation("(truncated)", ""));
+                rows.add(continuation(new Keys("(truncated)", "")));
             }
         }
         return rows;
     }
 
-    private static List<String> row(WatcherInfo watcher, StreamInfo stream) {
-        KeyRange range = watcher.getRangesCount() == 0 ? KeyRange.getDefaultInstance() : watcher.getRanges(0);
+    private static List<Keys> keysOf(WatcherInfo watcher) {
+        return Stream.concat(
+                        watcher.getRangesList().stream()
+                                .map(range -> new Keys(
+                                        Quoted.ifNeeded(range.getKey()), Quoted.ifNeeded(range.getRangeEnd()))),
+                        watcher.getPatternsList().stream()
+                                .map(pattern -> new Keys(Quoted.ifNeeded(pattern), "(pattern)")))
+                .toList();
+    }
+
+    private static List<String> row(WatcherInfo watcher, StreamInfo stream, Keys keys) {
         return List.of(
                 Long.toString(watcher.getLag()),
                 watcher.getState().name().toLowerCase(Locale.ROOT),
                 Long.toString(watcher.getNextRevision()),
-                Quoted.ifNeeded(range.getKey()),
-                Quoted.ifNeeded(range.getRangeEnd()),
+                keys.key(),
+                keys.rangeEnd(),
                 stream.getClient(),
                 Quoted.ifNeeded(stream.getUserBytes()),
                 Long.toString(watcher.getStreamId()),
@@ -79,10 +90,10 @@ final class WatcherRows {
                 Boolean.toString(stream.getWritable()));
     }
 
-    private static List<String> continuation(String key, String rangeEnd) {
+    private static List<String> continuation(Keys keys) {
         List<String> cells = new ArrayList<>(Collections.nCopies(COLUMNS.size(), ""));
-        cells.set(KEY_COLUMN, key);
-        cells.set(KEY_COLUMN + 1, rangeEnd);
+        cells.set(KEY_COLUMN, keys.key());
+        cells.set(KEY_COLUMN + 1, keys.rangeEnd());
         return cells;
     }
 }

@@ -123,7 +123,8 @@ public final class SubscribeCommand extends CtlCommand {
                             new dev.nightjar.KeyRange(JavaClient.bytes(range.key()), JavaClient.bytes(range.end())))
                     .toList());
             Duration interval = Objects.requireNonNullElse(bookmarkInterval, defaults.bookmarkInterval());
-            return new Subscription(defaults.ranges(), keysOnly, prevKv, resumeToken, interval, false, false);
+            return new Subscription(
+                    defaults.ranges(), List.of(), keysOnly, prevKv, resumeToken, interval, false, false);
         } catch (IllegalArgumentException e) {
             throw CtlException.badArguments(String.valueOf(e.getMessage()));
         }
