@@ -24,6 +24,7 @@ class SubscribeQueryTest {
         key=a+b%2B=;%26              | ranges { key: 'a b+=;&' }
         key=a&key=b&range_end=%00    | ranges { key: 'a' } ranges { key: 'b' range_end: '\\0' }
         key=a&keys_only&prev_kv=true | ranges { key: 'a' } keys_only: true prev_kv: true
+        match=a/*/%5C*&match=**      | patterns: 'a/*/\\\\*' patterns: '**'
         key=a&keys_only=false        | ranges { key: 'a' }
         key=a&resume_token=t         | ranges { key: 'a' } resume_token: 't'
         key=a&resume_token=0         | ranges { key: 'a' }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.clientcore.store;
 
+import dev.nightjar.clientcore.Selection;
 import dev.nightjar.CompactedException;
 import dev.nightjar.Event;
 import dev.nightjar.KeyRange;
@@ -176,7 +177,7 @@ final class WatchSource implements Source<WatchBatch> {
         var range = new KeyRange(
                 KeyRange.from(watch.range().key()).key(), watch.range().end());
         List<Event> wanted = events.stream()
-                .filter(event -> event.revision() >= first && Messages.endsAfter(range, event.key()))
+                .filter(event -> event.revision() >= first && Selection.endsAfter(range, event.key()))
                 .toList();
         return wanted.isEmpty() ? null : new WatchBatch(revision(), wanted);
     }
