@@ -12,7 +12,7 @@ import dev.nightjar.bench.report.Report;
 import dev.nightjar.bench.result.ResultWriter;
 import dev.nightjar.bench.result.Results;
 import dev.nightjar.bench.rivals.Rival;
-import dev.nightjar.bench.rivals.RivalsScenario;
+import dev.nightjar.bench.rivals.WithRivals;
 import dev.nightjar.bench.scenario.Scale;
 import dev.nightjar.bench.scenario.Scenario;
 import dev.nightjar.cli.HelpLayout;
@@ -220,16 +220,16 @@ public final class Bench implements Callable<Integer> {
         }
     }
 
-    /** Gives a selected {@link RivalsScenario} its other products. No other scenario should wait for their build. */
+    /** Gives each selected scenario {@link WithRivals} its other products. No other scenario should wait for their build. */
     private void addRivals(List<Scenario> selected, Map<String, String> environment)
             throws IOException, InterruptedException {
         for (int i = 0; i < selected.size(); i++) {
-            if (selected.get(i) instanceof RivalsScenario) {
+            if (selected.get(i) instanceof WithRivals scenario) {
                 List<Rival> rivals = local.rivals(sourceTree, line.getOut());
                 for (Rival rival : rivals) {
                     environment.put(rival.label(), rival.version());
                 }
-                selected.set(i, new RivalsScenario(rivals));
+                selected.set(i, scenario.with(rivals));
             }
         }
     }

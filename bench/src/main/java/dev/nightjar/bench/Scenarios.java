@@ -4,6 +4,7 @@
  */
 package dev.nightjar.bench;
 
+import dev.nightjar.bench.rivals.PatternsScenario;
 import dev.nightjar.bench.capacity.CapacityScenario;
 import dev.nightjar.bench.client.ClientRecoveryScenario;
 import dev.nightjar.bench.client.ClientSpeedScenario;
@@ -66,6 +67,7 @@ final class Scenarios {
                 new HarmScenario(),
                 new PromotionScenario(),
                 new RivalsScenario(List.of()),
+new PatternsScenario(List.of()),
                 new ClientSpeedScenario(),
                 new ClientRecoveryScenario()));
         return all;

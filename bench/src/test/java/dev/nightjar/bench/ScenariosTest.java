@@ -4,6 +4,7 @@
  */
 package dev.nightjar.bench;
 
+import dev.nightjar.bench.rivals.PatternsScenario;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -291,6 +292,20 @@ class ScenariosTest {
                 .containsPattern("put, 1 client: p99, ms \\| [\\d.,]+ \\| [\\d.,]+ \\|")
                 .containsPattern("get, 100 clients: CPU time of all members, µs each \\| [\\d.,]+ \\| [\\d.,]+ \\|")
                 .containsPattern("18 watchers have it, events/s \\| [\\d.,]+ \\| n/a \\|");
+        assertNothingIsLeft();
+    }
+
+    @Test
+    void patterns_scenario_reports_events_and_the_cost_of_a_put() throws IOException, InterruptedException {
+        StringWriter output = new StringWriter();
+
+        int failures = runner(output).run(List.of(new PatternsScenario(List.of())));
+
+        assertThat(failures).as(output.toString()).isZero();
+        assertThat(Report.write(Results.read(directory), directory))
+                .content()
+                .containsPattern("20 subscribers of 10 names, events/s \\| [\\d.,]+ \\|")
+                .containsPattern("Put beside 100 patterns, 1 client, puts/s \\| [\\d.,]+ \\|");
         assertNothingIsLeft();
     }
 

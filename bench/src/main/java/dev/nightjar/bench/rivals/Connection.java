@@ -29,6 +29,19 @@ interface Connection extends Closeable {
         void onError(Throwable error);
     }
 
+    /** A watcher of the keys that match a pattern, which has one asterisk as a whole segment. */
+    record Match(ByteString pattern, Watcher watcher) {}
+
+    /** Returns what separates the segments of a key. */
+    default String separator() {
+        return "/";
+    }
+
+    /** Creates a watch of the later writes for each pattern, and waits for that. */
+    default void match(List<Match> matches) throws IOException, InterruptedException {
+        throw new UnsupportedOperationException("this store has no watches that deliver values");
+    }
+
     /** Writes a new key, and returns the revision. */
     default CompletableFuture<Long> create(ByteString key, ByteString value) {
         return put(key, value);

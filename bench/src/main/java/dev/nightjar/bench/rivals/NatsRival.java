@@ -104,7 +104,7 @@ public final class NatsRival extends Rival {
             nats.keyValueManagement()
                     .create(KeyValueConfiguration.builder()
                             .name(BUCKET)
-                            .replicas(RivalsScenario.MEMBERS)
+                            .replicas(Contender.MEMBERS)
                             .build());
             KeyValue bucket = nats.keyValue(
                     BUCKET,
@@ -147,6 +147,18 @@ public final class NatsRival extends Rival {
                 return true;
             } catch (JetStreamApiException e) {
                 throw new IOException("a watcher was refused", e);
+            }
+        }
+
+        @Override
+        public String separator() {
+            return ".";
+        }
+
+        @Override
+        public void match(List<Match> matches) throws IOException, InterruptedException {
+            for (Match match : matches) {
+                var _ = watch(match.pattern(), List.of(match.watcher()));
             }
         }
 
