@@ -37,7 +37,8 @@ final class LocalOptions {
     @Option(
             names = "--nats-server",
             paramLabel = "PROGRAM",
-            description = "NATS server to start in rivals and patterns. Default: the version in bench/nats, built with Go.")
+            description =
+                    "NATS server to start in rivals and patterns. Default: the version in bench/nats, built with Go.")
     private @Nullable Path natsServer;
 
     @Option(names = "--no-etcd", description = "Measure only Nightjar.")

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.bench;
 
-import dev.nightjar.bench.rivals.PatternsScenario;
 import dev.nightjar.bench.capacity.CapacityScenario;
 import dev.nightjar.bench.client.ClientRecoveryScenario;
 import dev.nightjar.bench.client.ClientSpeedScenario;
@@ -20,6 +19,7 @@ import dev.nightjar.bench.recovery.FailoverScenario;
 import dev.nightjar.bench.recovery.RestartScenario;
 import dev.nightjar.bench.recovery.StartUpScenario;
 import dev.nightjar.bench.result.Row;
+import dev.nightjar.bench.rivals.PatternsScenario;
 import dev.nightjar.bench.rivals.RivalsScenario;
 import dev.nightjar.bench.scenario.Scenario;
 import dev.nightjar.bench.standby.HarmScenario;
@@ -67,7 +67,7 @@ final class Scenarios {
                 new HarmScenario(),
                 new PromotionScenario(),
                 new RivalsScenario(List.of()),
-new PatternsScenario(List.of()),
+                new PatternsScenario(List.of()),
                 new ClientSpeedScenario(),
                 new ClientRecoveryScenario()));
         return all;

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.bench;
 
-import dev.nightjar.bench.rivals.PatternsScenario;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -30,6 +29,7 @@ import dev.nightjar.bench.result.Metric;
 import dev.nightjar.bench.result.ResultWriter;
 import dev.nightjar.bench.result.Results;
 import dev.nightjar.bench.result.Row;
+import dev.nightjar.bench.rivals.PatternsScenario;
 import dev.nightjar.bench.rivals.RivalsScenario;
 import dev.nightjar.bench.rivals.ZooKeeperRival;
 import dev.nightjar.bench.scenario.Scale;

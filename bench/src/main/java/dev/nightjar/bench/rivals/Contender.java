@@ -4,29 +4,16 @@
  */
 package dev.nightjar.bench.rivals;
 
-import dev.nightjar.bench.driver.LocalTarget;
 import dev.nightjar.bench.driver.Cluster;
 import dev.nightjar.bench.driver.ClusterSpec;
+import dev.nightjar.bench.driver.LocalTarget;
 import dev.nightjar.bench.driver.ProcessGroup;
 import dev.nightjar.bench.driver.ServerProcess;
 import dev.nightjar.bench.driver.Target;
-import dev.nightjar.bench.load.Load;
-import dev.nightjar.bench.load.Measurement;
-import dev.nightjar.bench.load.Meter;
-import dev.nightjar.bench.load.Operation;
-import dev.nightjar.bench.result.Row;
-import dev.nightjar.bench.scenario.Scale;
-import dev.nightjar.bench.scenario.Scenario;
 import dev.nightjar.bench.scenario.Trial;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.function.Function;
-import org.HdrHistogram.Histogram;
-import java.util.function.Supplier;
 
 /**
  * A running cluster of any store.
@@ -55,7 +42,11 @@ record Contender(String label, List<? extends ServerProcess> members, List<Conne
             for (ServerProcess member : members) {
                 member.start();
             }
-            all.add(connect(trial, rival.label(), members, i -> members.get(i).awaitSuccess(() -> rival.connect(members.get(i)))));
+            all.add(connect(
+                    trial,
+                    rival.label(),
+                    members,
+                    i -> members.get(i).awaitSuccess(() -> rival.connect(members.get(i)))));
         }
         return all;
     }
@@ -66,7 +57,8 @@ record Contender(String label, List<? extends ServerProcess> members, List<Conne
         return connect(trial, target.label(), cluster.members(), i -> new EtcdConnection(cluster.connect(i), nightjar));
     }
 
-    private static Contender connect(Trial trial, String label, List<? extends ServerProcess> members, Connector connector)
+    private static Contender connect(
+            Trial trial, String label, List<? extends ServerProcess> members, Connector connector)
             throws IOException, InterruptedException {
         List<Connection> connections = new ArrayList<>();
         for (int i = 0; i < CONNECTIONS; i++) {

@@ -4,24 +4,24 @@
  */
 package dev.nightjar.bench.rivals;
 
-import java.util.function.Predicate;
-import dev.nightjar.proto.v1.SubscriptionGrpc;
-import dev.nightjar.proto.v1.SubscribeResponse;
-import dev.nightjar.proto.v1.SubscribeRequest;
-import dev.nightjar.bench.driver.Cluster;
-import dev.nightjar.bench.load.Load;
-import dev.nightjar.base.KeyPattern;
 import com.google.protobuf.ByteString;
+import dev.nightjar.base.KeyPattern;
 import dev.nightjar.bench.driver.Client;
+import dev.nightjar.bench.driver.Cluster;
 import dev.nightjar.bench.load.Check;
+import dev.nightjar.bench.load.Load;
 import dev.nightjar.proto.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.proto.etcdserverpb.WatchGrpc;
 import dev.nightjar.proto.etcdserverpb.WatchRequest;
 import dev.nightjar.proto.etcdserverpb.WatchResponse;
 import dev.nightjar.proto.mvccpb.KeyValue;
+import dev.nightjar.proto.v1.SubscribeRequest;
+import dev.nightjar.proto.v1.SubscribeResponse;
+import dev.nightjar.proto.v1.SubscriptionGrpc;
 import io.grpc.stub.StreamObserver;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 
 /**
  * A connection to Nightjar or etcd. Its watchers share one stream, as in etcd's Go client.
@@ -47,14 +47,17 @@ record EtcdConnection(Client client, boolean subscribes) implements Connection {
 
     @Override
     public boolean watch(ByteString key, List<Watcher> watchers) throws InterruptedException {
-        watch(watchers.stream().map(watcher -> new Filtered(key, ByteString.EMPTY, _ -> true, watcher)).toList());
+        watch(watchers.stream()
+                .map(watcher -> new Filtered(key, ByteString.EMPTY, _ -> true, watcher))
+                .toList());
         return true;
     }
 
     @Override
     public void match(List<Match> matches) throws InterruptedException {
         if (subscribes) {
-            Load.closedLoop(MAX_OPENING, (_, i) -> subscribe(matches.get((int) i))).run(matches.size());
+            Load.closedLoop(MAX_OPENING, (_, i) -> subscribe(matches.get((int) i)))
+                    .run(matches.size());
         } else {
             watch(matches.stream().map(EtcdConnection::filtered).toList());
         }
@@ -63,20 +66,26 @@ record EtcdConnection(Client client, boolean subscribes) implements Connection {
     private static Filtered filtered(Match match) {
         KeyPattern pattern = KeyPattern.parse(new byte[0], match.pattern().toByteArray());
         ByteString prefix = ByteString.copyFrom(pattern.literal(0));
-        return new Filtered(prefix, Cluster.prefixEnd(prefix), key -> pattern.matches(key.toByteArray()), match.watcher());
+        return new Filtered(
+                prefix, Cluster.prefixEnd(prefix), key -> pattern.matches(key.toByteArray()), match.watcher());
     }
 
     private CompletableFuture<Boolean> subscribe(Match match) {
         var synced = new CompletableFuture<Boolean>();
-        SubscribeRequest request = SubscribeRequest.newBuilder().addPatterns(match.pattern()).build();
+        SubscribeRequest request =
+                SubscribeRequest.newBuilder().addPatterns(match.pattern()).build();
         SubscriptionGrpc.newStub(client.channel()).subscribe(request, new StreamObserver<>() {
             @Override
             public void onNext(SubscribeResponse response) {
                 if (response.hasSynced()) {
                     synced.complete(true);
                 }
-                response.getChanges().getEventsList().forEach(event ->
-                        match.watcher().onEvent(new Entry(event.getKv().getModRevision(), event.getKv().getValue())));
+                response.getChanges()
+                        .getEventsList()
+                        .forEach(event -> match.watcher()
+                                .onEvent(new Entry(
+                                        event.getKv().getModRevision(),
+                                        event.getKv().getValue())));
             }
 
             @Override
@@ -99,8 +108,10 @@ record EtcdConnection(Client client, boolean subscribes) implements Connection {
                 WatchGrpc.newStub(client.channel()).watch(responses);
         for (int id = 1; id <= watchers.size(); id++) { // ID 0 would let the server choose
             requests.onNext(WatchRequest.newBuilder()
-                    .setCreateRequest(
-                            WatchCreateRequest.newBuilder().setKey(watchers.get(id - 1).key()).setRangeEnd(watchers.get(id - 1).end()).setWatchId(id))
+                    .setCreateRequest(WatchCreateRequest.newBuilder()
+                            .setKey(watchers.get(id - 1).key())
+                            .setRangeEnd(watchers.get(id - 1).end())
+                            .setWatchId(id))
                     .build());
         }
         Client.await(responses.allCreated);

@@ -4,28 +4,17 @@
  */
 package dev.nightjar.bench.rivals;
 
-import dev.nightjar.bench.driver.Cluster;
-import dev.nightjar.bench.driver.ClusterSpec;
-import dev.nightjar.bench.driver.ProcessGroup;
-import dev.nightjar.bench.driver.ServerProcess;
+import dev.nightjar.bench.driver.LocalTarget;
 import dev.nightjar.bench.driver.Target;
 import dev.nightjar.bench.load.Load;
-import dev.nightjar.bench.load.Measurement;
-import dev.nightjar.bench.load.Meter;
 import dev.nightjar.bench.load.Operation;
-import dev.nightjar.bench.result.Row;
 import dev.nightjar.bench.scenario.Scale;
 import dev.nightjar.bench.scenario.Scenario;
 import dev.nightjar.bench.scenario.Trial;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.function.Function;
-import org.HdrHistogram.Histogram;
-import dev.nightjar.bench.driver.LocalTarget;
 import java.util.Locale;
 
 /** Subscribers of patterns, beside prefix watches on etcd that the client filters, and beside the wildcards of NATS KV. */
@@ -34,7 +23,8 @@ public record PatternsScenario(List<Rival> rivals) implements WithRivals {
 
     @Override
     public Scenario with(List<Rival> newRivals) {
-        return new PatternsScenario(newRivals.stream().filter(NatsRival.class::isInstance).toList());
+        return new PatternsScenario(
+                newRivals.stream().filter(NatsRival.class::isInstance).toList());
     }
 
     @Override
@@ -66,7 +56,8 @@ public record PatternsScenario(List<Rival> rivals) implements WithRivals {
         }
     }
 
-    private static void compare(Trial trial, List<Contender> all, String folder, int subscribers, int names, int clients)
+    private static void compare(
+            Trial trial, List<Contender> all, String folder, int subscribers, int names, int clients)
             throws IOException, InterruptedException {
         String row = String.format(Locale.ROOT, "Patterns, %,d subscribers of %,d names", subscribers, names);
         List<Turns.Entry> group = new ArrayList<>();

@@ -8,14 +8,13 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.bench.kv.Dataset;
 import dev.nightjar.bench.load.Check;
 import java.io.IOException;
-import java.util.LinkedHashMap;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.ArrayList;
 
 /** Subscribers of one pod's name on any node, and the puts that they receive. Thread-safe. */
 final class PodSubscribers {
@@ -49,7 +48,8 @@ final class PodSubscribers {
             Connection connection = connections.get(first);
             List<Connection.Match> matches = new ArrayList<>();
             for (int i = first; i < subscribers; i += connections.size()) {
-                matches.add(new Connection.Match(pods.path(connection, "*", i % names), pods.new Subscriber(i % names)));
+                matches.add(
+                        new Connection.Match(pods.path(connection, "*", i % names), pods.new Subscriber(i % names)));
             }
             connection.match(matches);
         }
@@ -66,7 +66,8 @@ final class PodSubscribers {
         var delivery = new Delivery(name, new AtomicInteger(subscribersPerName), new CompletableFuture<>());
         deliveries.put(value, delivery);
         Connection connection = connections.get((int) (sequence % connections.size()));
-        return connection.put(path(connection, "node-" + sequence % NODES, name), value)
+        return connection
+                .put(path(connection, "node-" + sequence % NODES, name), value)
                 .thenCompose(_ -> CompletableFuture.anyOf(failure, delivery.done()));
     }
 

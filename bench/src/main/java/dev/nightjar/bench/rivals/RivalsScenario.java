@@ -5,27 +5,17 @@
 package dev.nightjar.bench.rivals;
 
 import static dev.nightjar.bench.rivals.Contender.MEMBERS;
-import dev.nightjar.bench.driver.Cluster;
-import dev.nightjar.bench.driver.ClusterSpec;
-import dev.nightjar.bench.driver.ProcessGroup;
-import dev.nightjar.bench.driver.ServerProcess;
-import dev.nightjar.bench.driver.Target;
+
 import dev.nightjar.bench.load.Load;
-import dev.nightjar.bench.load.Measurement;
-import dev.nightjar.bench.load.Meter;
-import dev.nightjar.bench.load.Operation;
-import dev.nightjar.bench.result.Row;
 import dev.nightjar.bench.scenario.Scale;
 import dev.nightjar.bench.scenario.Scenario;
 import dev.nightjar.bench.scenario.Trial;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
-import org.HdrHistogram.Histogram;
 
 /** The same work on three members of each target and of each rival. All clusters run at once, and take {@link Turns}. */
 public record RivalsScenario(List<Rival> rivals) implements WithRivals {
@@ -60,10 +50,23 @@ public record RivalsScenario(List<Rival> rivals) implements WithRivals {
             store.fill();
             all.put(contender, store);
         }
-        Turns.measure(trial, SECTION, List.of(
-                group(all, "put, 100 clients", "puts", 1, store -> Load.closedLoop(CLIENTS, store::put)),
-                group(all, "put, 1 client", "puts", 1, store -> Load.closedLoop(1, (_, i) -> store.put(i % MEMBERS, i))),
-                group(all, "consistent get, 100 clients", "reads", 1, store -> Load.closedLoop(CLIENTS, store::get))));
+        Turns.measure(
+                trial,
+                SECTION,
+                List.of(
+                        group(all, "put, 100 clients", "puts", 1, store -> Load.closedLoop(CLIENTS, store::put)),
+                        group(
+                                all,
+                                "put, 1 client",
+                                "puts",
+                                1,
+                                store -> Load.closedLoop(1, (_, i) -> store.put(i % MEMBERS, i))),
+                        group(
+                                all,
+                                "consistent get, 100 clients",
+                                "reads",
+                                1,
+                                store -> Load.closedLoop(CLIENTS, store::get))));
 
         // Watchers come last, because idle ones cost memory, and in NATS heartbeats.
         int perConnection = trial.scale().pick(2, 111);
@@ -74,14 +77,26 @@ public record RivalsScenario(List<Rival> rivals) implements WithRivals {
             }
         }
         int watchers = perConnection * Contender.CONNECTIONS;
-        Turns.measure(trial, SECTION, List.of(group(watched, "put until " + watchers + " watchers have it", "events", watchers,
-                store -> Load.closedLoop(1, (_, i) -> store.putUntilDelivered(i % MEMBERS, i)))));
+        Turns.measure(
+                trial,
+                SECTION,
+                List.of(group(
+                        watched,
+                        "put until " + watchers + " watchers have it",
+                        "events",
+                        watchers,
+                        store -> Load.closedLoop(1, (_, i) -> store.putUntilDelivered(i % MEMBERS, i)))));
     }
 
     private static List<Turns.Entry> group(
-            Map<Contender, CheckedStore> stores, String name, String unit, int unitsPerOperation, Function<CheckedStore, Load> load) {
+            Map<Contender, CheckedStore> stores,
+            String name,
+            String unit,
+            int unitsPerOperation,
+            Function<CheckedStore, Load> load) {
         return stores.entrySet().stream()
-                .map(next -> new Turns.Entry(next.getKey(), "Rivals, " + name, unit, unitsPerOperation, load.apply(next.getValue())))
+                .map(next -> new Turns.Entry(
+                        next.getKey(), "Rivals, " + name, unit, unitsPerOperation, load.apply(next.getValue())))
                 .toList();
     }
 }

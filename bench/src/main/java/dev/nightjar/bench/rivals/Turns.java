@@ -4,26 +4,17 @@
  */
 package dev.nightjar.bench.rivals;
 
-import dev.nightjar.bench.driver.Cluster;
-import dev.nightjar.bench.driver.ClusterSpec;
-import dev.nightjar.bench.driver.ProcessGroup;
-import dev.nightjar.bench.driver.ServerProcess;
-import dev.nightjar.bench.driver.Target;
 import dev.nightjar.bench.load.Load;
 import dev.nightjar.bench.load.Measurement;
 import dev.nightjar.bench.load.Meter;
-import dev.nightjar.bench.load.Operation;
 import dev.nightjar.bench.result.Row;
 import dev.nightjar.bench.scenario.Scale;
-import dev.nightjar.bench.scenario.Scenario;
 import dev.nightjar.bench.scenario.Trial;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Function;
 import org.HdrHistogram.Histogram;
 
 /** Gives clusters their load in alternating time slices, so that a change in the machine's speed affects them alike. */
@@ -45,18 +36,21 @@ final class Turns {
      *
      * @param groups the entries of a group take turns
      */
-    static void measure(Trial trial, String section, List<List<Entry>> groups) throws IOException, InterruptedException {
+    static void measure(Trial trial, String section, List<List<Entry>> groups)
+            throws IOException, InterruptedException {
         Scale scale = trial.scale();
         for (List<Entry> group : groups) {
             alternate(group, scale.pick(1, WARM_UP_SLICES), scale);
         }
         for (List<Entry> group : groups) {
-            for (Map.Entry<Entry, Measurement> result : alternate(group, scale.pick(2, MEASURED_SLICES), scale).entrySet()) {
+            for (Map.Entry<Entry, Measurement> result :
+                    alternate(group, scale.pick(2, MEASURED_SLICES), scale).entrySet()) {
                 Entry entry = result.getKey();
                 Measurement total = result.getValue();
                 Row.Builder row = Row.named(entry.row()).section(section).measured(total, entry.unit());
                 if (total.peakMemory() != null) {
-                    row.memory(total.peakMemory().dividedBy(entry.contender().members().size()));
+                    row.memory(total.peakMemory()
+                            .dividedBy(entry.contender().members().size()));
                 }
                 trial.report(entry.contender().label(), row);
             }
@@ -64,7 +58,8 @@ final class Turns {
     }
 
     /** Gives each cluster a number of time slices, and returns their sums. */
-    private static Map<Entry, Measurement> alternate(List<Entry> group, int slices, Scale scale) throws InterruptedException {
+    private static Map<Entry, Measurement> alternate(List<Entry> group, int slices, Scale scale)
+            throws InterruptedException {
         Duration slice = Duration.ofMillis(scale.pick(100, 1_000));
         Map<Entry, Measurement> totals = new LinkedHashMap<>();
         List<Entry> order = group;

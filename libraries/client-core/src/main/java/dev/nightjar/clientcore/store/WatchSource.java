@@ -4,7 +4,6 @@
  */
 package dev.nightjar.clientcore.store;
 
-import dev.nightjar.clientcore.Selection;
 import dev.nightjar.CompactedException;
 import dev.nightjar.Event;
 import dev.nightjar.KeyRange;
@@ -16,6 +15,7 @@ import dev.nightjar.clientcore.Errors;
 import dev.nightjar.clientcore.Request;
 import dev.nightjar.clientcore.Rpc;
 import dev.nightjar.clientcore.RpcException;
+import dev.nightjar.clientcore.Selection;
 import dev.nightjar.proto.etcdserverpb.WatchGrpc;
 import dev.nightjar.proto.etcdserverpb.WatchRequest;
 import dev.nightjar.proto.etcdserverpb.WatchResponse;
