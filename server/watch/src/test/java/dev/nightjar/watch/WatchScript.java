@@ -307,7 +307,7 @@ final class WatchScript {
                 options.contains("nodelete"),
                 options.contains("prev"),
                 options.contains("fragment"));
-        if (words[1].contains(",")) {
+        if (words[1].contains(",") || words[1].contains("*")) {
             return new WatchCreate(RangeSets.selector(words[1]), startRevision, watchId, flags);
         }
         return new WatchCreate(
