@@ -304,8 +304,8 @@ class ScenariosTest {
         assertThat(failures).as(output.toString()).isZero();
         assertThat(Report.write(Results.read(directory), directory))
                 .content()
-                .containsPattern("20 subscribers of 10 names, events/s \\| [\\d.,]+ \\|")
-                .containsPattern("Put beside 100 patterns, 1 client, puts/s \\| [\\d.,]+ \\|");
+                .containsPattern("20 subscribers of 10 names, 1 in flight, events/s \\| [\\d.,]+ \\|")
+                .containsPattern("Put beside 100 patterns, 1 in flight, puts/s \\| [\\d.,]+ \\|");
         assertNothingIsLeft();
     }
 

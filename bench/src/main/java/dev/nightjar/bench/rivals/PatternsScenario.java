@@ -14,8 +14,10 @@ import dev.nightjar.bench.scenario.Trial;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 
 /** Subscribers of patterns, beside prefix watches on etcd that the client filters, and beside the wildcards of NATS KV. */
 public record PatternsScenario(List<Rival> rivals) implements WithRivals {
@@ -39,16 +41,14 @@ public record PatternsScenario(List<Rival> rivals) implements WithRivals {
 
     @Override
     public Duration estimate(Scale scale) {
-        return scale.pick(Duration.ofSeconds(30), Duration.ofMinutes(6));
+        return scale.pick(Duration.ofSeconds(30), Duration.ofMinutes(7));
     }
 
     @Override
     public void run(Trial trial) throws IOException, InterruptedException {
-        List<Contender> all = Contender.startAll(trial, rivals);
         int subscribers = trial.scale().pick(20, 1_000);
-        compare(trial, all, "racks", subscribers, 10, 1);
-        compare(trial, all, "nodes", subscribers, subscribers, CLIENTS);
-        trial.close();
+        compare(trial, subscribers, 10, List.of(CLIENTS, 1));
+        compare(trial, subscribers, subscribers, List.of(CLIENTS));
         for (Target target : trial.targets()) {
             if (target.label().equals(LocalTarget.NIGHTJAR)) {
                 scale(trial, target);
@@ -56,17 +56,28 @@ public record PatternsScenario(List<Rival> rivals) implements WithRivals {
         }
     }
 
-    private static void compare(
-            Trial trial, List<Contender> all, String folder, int subscribers, int names, int clients)
+    /** Runs on new clusters, because a bucket of NATS admits only 1,000 watchers. */
+    private void compare(Trial trial, int subscribers, int names, List<Integer> clientCounts)
             throws IOException, InterruptedException {
-        String row = String.format(Locale.ROOT, "Patterns, %,d subscribers of %,d names", subscribers, names);
-        List<Turns.Entry> group = new ArrayList<>();
-        for (Contender contender : all) {
-            var pods = PodSubscribers.open(contender.connections(), folder, subscribers, names);
-            Load load = Load.closedLoop(clients, (_, i) -> pods.putUntilDelivered(i, (int) (i % names)));
-            group.add(new Turns.Entry(contender, row, "events", subscribers / names, load));
+        Map<Contender, PodSubscribers> all = new LinkedHashMap<>();
+        for (Contender contender : Contender.startAll(trial, rivals)) {
+            all.put(contender, PodSubscribers.open(contender.connections(), subscribers, names));
         }
-        Turns.measure(trial, "Patterns: three members, with the mean memory of a member", List.of(group));
+        List<List<Turns.Entry>> groups = new ArrayList<>();
+        for (int clients : clientCounts) {
+            String row = String.format(
+                    Locale.ROOT, "Patterns, %,d subscribers of %,d names, %d in flight", subscribers, names, clients);
+            List<Turns.Entry> group = new ArrayList<>();
+            all.forEach((contender, pods) -> group.add(new Turns.Entry(
+                    contender,
+                    row,
+                    "events",
+                    subscribers / names,
+                    Load.closedLoop(clients, (_, i) -> pods.putUntilDelivered(i, (int) (i % names))))));
+            groups.add(group);
+        }
+        Turns.measure(trial, "Patterns: three members, with the mean memory of a member", groups);
+        trial.close();
     }
 
     /** Two single members get the same puts, each of which has one subscriber. */
@@ -75,11 +86,11 @@ public record PatternsScenario(List<Rival> rivals) implements WithRivals {
         List<Turns.Entry> single = new ArrayList<>();
         for (int subscribers : List.of(1, trial.scale().pick(100, 100_000))) {
             Contender contender = Contender.start(trial, target, 1);
-            var pods = PodSubscribers.open(contender.connections(), "nodes", subscribers, subscribers);
+            var pods = PodSubscribers.open(contender.connections(), subscribers, subscribers);
             String row = String.format(Locale.ROOT, "Put beside %,d patterns, ", subscribers);
             Operation put = (_, i) -> pods.putUntilDelivered(i, 0);
-            busy.add(new Turns.Entry(contender, row + "100 clients", "puts", 1, Load.closedLoop(CLIENTS, put)));
-            single.add(new Turns.Entry(contender, row + "1 client", "puts", 1, Load.closedLoop(1, put)));
+            busy.add(new Turns.Entry(contender, row + "100 in flight", "puts", 1, Load.closedLoop(CLIENTS, put)));
+            single.add(new Turns.Entry(contender, row + "1 in flight", "puts", 1, Load.closedLoop(1, put)));
         }
         Turns.measure(trial, "Patterns: the cost of a put on one member", List.of(busy, single));
     }

@@ -22,7 +22,6 @@ final class PodSubscribers {
     private static final int NODES = 100;
 
     private final List<Connection> connections;
-    private final String folder;
     private final int subscribersPerName;
     private final AtomicLong puts = new AtomicLong();
 
@@ -34,16 +33,15 @@ final class PodSubscribers {
 
     private record Delivery(int name, AtomicInteger missing, CompletableFuture<Boolean> done) {}
 
-    private PodSubscribers(List<Connection> connections, String folder, int subscribersPerName) {
+    private PodSubscribers(List<Connection> connections, int subscribersPerName) {
         this.connections = connections;
-        this.folder = folder;
         this.subscribersPerName = subscribersPerName;
     }
 
     /** Spreads the subscribers evenly over the names and the connections, and waits until all exist. */
-    static PodSubscribers open(List<Connection> connections, String folder, int subscribers, int names)
+    static PodSubscribers open(List<Connection> connections, int subscribers, int names)
             throws IOException, InterruptedException {
-        var pods = new PodSubscribers(connections, folder, subscribers / names);
+        var pods = new PodSubscribers(connections, subscribers / names);
         for (int first = 0; first < connections.size(); first++) {
             Connection connection = connections.get(first);
             List<Connection.Match> matches = new ArrayList<>();
@@ -57,7 +55,7 @@ final class PodSubscribers {
     }
 
     private ByteString path(Connection connection, String node, int name) {
-        return ByteString.copyFromUtf8(String.join(connection.separator(), folder, node, "pods", "pod-" + name));
+        return ByteString.copyFromUtf8(String.join(connection.separator(), "nodes", node, "pods", "pod-" + name));
     }
 
     /** Puts a new value, and completes when it is acknowledged and every subscriber of the name has it. */
