@@ -40,6 +40,9 @@ import org.slf4j.LoggerFactory;
 final class Subscriber implements SubscriptionControl {
     private static final Logger LOG = LoggerFactory.getLogger(Subscriber.class);
 
+    /** The bookmark timer expires only at this many points in an interval. */
+    private static final int TICKS_PER_INTERVAL = 500;
+
     private final RawCall call;
     private final Authorization authorization;
     private final SubscribeOptions options;
@@ -204,7 +207,10 @@ final class Subscriber implements SubscriptionControl {
         }
     }
 
-    private void scheduleBookmark(long delayNanos) {
+    /** Rounds the deadline up, so that the bookmarks of many subscribers share a wake-up and a flush. */
+    private void scheduleBookmark(long minNanos) {
+        long tickNanos = options.bookmarkIntervalNanos() / TICKS_PER_INTERVAL;
+        long delayNanos = minNanos + Math.floorMod(-(System.nanoTime() + minNanos), tickNanos);
         bookmarkTimer = call.eventLoop().schedule(() -> run(this::onBookmarkTimer), delayNanos, TimeUnit.NANOSECONDS);
     }
 
