@@ -61,7 +61,8 @@ public sealed interface SubscriptionMessage {
     }
 
     /**
-     * A part of the snapshot, of at most 1 MiB unless a single entry is larger. An empty snapshot has no chunks.
+     * A part of the snapshot, of at most 1 MiB unless a single entry is larger. While a pattern finds no keys, an
+     * empty chunk takes the place of each bookmark.
      *
      * @param entries in ascending key order across all chunks
      */

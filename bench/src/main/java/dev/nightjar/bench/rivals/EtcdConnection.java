@@ -15,6 +15,7 @@ import dev.nightjar.proto.etcdserverpb.WatchGrpc;
 import dev.nightjar.proto.etcdserverpb.WatchRequest;
 import dev.nightjar.proto.etcdserverpb.WatchResponse;
 import dev.nightjar.proto.mvccpb.KeyValue;
+import dev.nightjar.proto.v1.KeyRange;
 import dev.nightjar.proto.v1.SubscribeRequest;
 import dev.nightjar.proto.v1.SubscribeResponse;
 import dev.nightjar.proto.v1.SubscriptionGrpc;
@@ -72,8 +73,9 @@ record EtcdConnection(Client client, boolean subscribes) implements Connection {
 
     private CompletableFuture<Boolean> subscribe(Match match) {
         var synced = new CompletableFuture<Boolean>();
-        SubscribeRequest request =
-                SubscribeRequest.newBuilder().addPatterns(match.pattern()).build();
+        SubscribeRequest request = SubscribeRequest.newBuilder()
+                .addRanges(KeyRange.newBuilder().setPattern(match.pattern()))
+                .build();
         SubscriptionGrpc.newStub(client.channel()).subscribe(request, new StreamObserver<>() {
             @Override
             public void onNext(SubscribeResponse response) {

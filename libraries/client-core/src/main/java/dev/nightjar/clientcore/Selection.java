@@ -28,7 +28,7 @@ public final class Selection {
         ranges = disjoint(subscription.ranges());
         List<KeyRange> covered = new ArrayList<>(ranges);
         for (Bytes text : subscription.patterns()) {
-            KeyPattern pattern = parse(text, patterns.size());
+            KeyPattern pattern = parse(text, subscription.ranges().size() + patterns.size());
             patterns.add(pattern);
             Bytes prefix = Bytes.of(pattern.literal(0));
             covered.add(pattern.wildcardCount() == 0 ? KeyRange.of(prefix) : KeyRange.prefix(prefix));
@@ -40,7 +40,7 @@ public final class Selection {
         try {
             return KeyPattern.parse(new byte[0], text.toByteArray());
         } catch (IllegalArgumentException e) {
-            throw new InvalidRequestException("patterns[" + index + "]: " + e.getMessage());
+            throw new InvalidRequestException("ranges[" + index + "].pattern: " + e.getMessage());
         }
     }
 

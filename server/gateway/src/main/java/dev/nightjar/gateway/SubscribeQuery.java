@@ -55,7 +55,7 @@ record SubscribeQuery(SubscribeRequest request, BytesEncoding encoding, String t
                 parser.add(parts[0], decode(parts[0], parts.length == 2 ? parts[1] : ""));
             }
         }
-        if (parser.request.getRangesCount() + parser.request.getPatternsCount() == 0) {
+        if (parser.request.getRangesCount() == 0) {
             throw invalid("query", "add a prefix, key or match parameter; an empty prefix selects all keys");
         }
         if (lastEventId != null && !lastEventId.isEmpty()) {
@@ -141,7 +141,12 @@ record SubscribeQuery(SubscribeRequest request, BytesEncoding encoding, String t
                 case "prefix" ->
                     request.addRanges(prefixRange(ByteString.copyFrom(value, StandardCharsets.ISO_8859_1)));
                 case "key" -> request.addRangesBuilder().setKey(parseKey(name, value));
-                case "match" -> request.addPatterns(ByteString.copyFrom(value, StandardCharsets.ISO_8859_1));
+                case "match" -> {
+                    if (value.isEmpty()) {
+                        throw invalid(name, "must not be empty; ** matches all keys");
+                    }
+                    request.addRangesBuilder().setPattern(ByteString.copyFrom(value, StandardCharsets.ISO_8859_1));
+                }
                 case "range_end" -> {
                     if (!previousName.equals("key")) {
                         throw invalid(name, "must directly follow the key that starts its range");

@@ -24,7 +24,7 @@ class SubscribeQueryTest {
         key=a+b%2B=;%26              | ranges { key: 'a b+=;&' }
         key=a&key=b&range_end=%00    | ranges { key: 'a' } ranges { key: 'b' range_end: '\\0' }
         key=a&keys_only&prev_kv=true | ranges { key: 'a' } keys_only: true prev_kv: true
-        match=a/*/%5C*&match=**      | patterns: 'a/*/\\\\*' patterns: '**'
+        match=a/*/%5C*&match=**      | ranges { pattern: 'a/*/\\\\*' } ranges { pattern: '**' }
         key=a&keys_only=false        | ranges { key: 'a' }
         key=a&resume_token=t         | ranges { key: 'a' } resume_token: 't'
         key=a&resume_token=0         | ranges { key: 'a' }
@@ -41,6 +41,7 @@ class SubscribeQueryTest {
         keys_only                              | query
         prefx=secret                           | prefx
         key=                                   | key
+        match=                                 | match
         prefix=secret%                         | prefix
         key=a&token=secret%zz                  | token
         prefix=a&range_end=b                   | range_end

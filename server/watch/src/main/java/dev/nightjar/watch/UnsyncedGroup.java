@@ -147,7 +147,8 @@ final class UnsyncedGroup {
         long next = watcher.nextRevision();
         return !watcher.isDense()
                 && history.publishedRevision() - next >= limits.catchUp().changes()
-                && next >= history.compactedRevision();
+                && next >= history.compactedRevision()
+                && watcher.range().keys().patterns().isEmpty();
     }
 
     private long firstRecentRevision() {

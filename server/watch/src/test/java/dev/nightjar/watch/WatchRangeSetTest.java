@@ -65,7 +65,7 @@ class WatchRangeSetTest {
     }
 
     @Test
-    void lookup_in_the_key_index_applies_the_pattern() {
+    void distant_watcher_of_a_pattern_catches_up_in_scans() {
         WatchScript script = script(new WatchLimits.CatchUp(10, LARGE, 100, 0));
         script.check("> txn put n/1/a 2, put n/1/b 2\n");
         script.puts(100, _ -> "busy");
@@ -74,7 +74,7 @@ class WatchRangeSetTest {
                 s 0 created @102
                 s 0 @102 PUT n/1/a=2 c2 m2 v1
                 """);
-        assertThat(script.store().lookups()).isOne();
+        assertThat(script.store().keyScans()).isZero();
     }
 
     @Test

@@ -45,7 +45,7 @@ final class CacheUpdater {
     private final Consumer<Throwable> failToSubscribe = this::failToSubscribe;
 
     private volatile Flow.@Nullable Subscription stream;
-    private volatile int maxLoadedEntries;
+    private volatile int loadProgress;
     private volatile String resumeToken = "";
 
     // Accessed only by the current stream; the next one starts after its last signal.
@@ -69,9 +69,9 @@ final class CacheUpdater {
         callbacks.execute(() -> subscribeAfter(0));
     }
 
-    /** Returns the most entries that any load has staged. A load that keeps starting over does not raise it. */
-    int maxLoadedEntries() {
-        return maxLoadedEntries;
+    /** Returns the most entries and chunks that any load has staged. A load that keeps starting over does not raise it. */
+    int loadProgress() {
+        return loadProgress;
     }
 
     /** Returns the token of the last committed message. */
@@ -138,6 +138,7 @@ final class CacheUpdater {
     private final class Stream implements Flow.Subscriber<SubscriptionMessage> {
         private TreePMap<Bytes, KeyValue> staged = committed;
         private List<Event> stagedEvents = new ArrayList<>();
+        private int stagedChunks;
         private boolean reloading;
         private boolean diverged;
         private boolean accepted;
@@ -171,10 +172,11 @@ final class CacheUpdater {
                 diverged |= reset.reason() == SubscriptionMessage.Reset.Reason.DIVERGED;
                 staged = TreePMap.empty();
                 stagedEvents.clear();
+                stagedChunks = 0;
                 reloading = true;
             } else if (message instanceof SubscriptionMessage.SnapshotChunk chunk) {
                 chunk.entries().forEach(entry -> staged = staged.plus(entry.key(), entry));
-                maxLoadedEntries = Math.max(maxLoadedEntries, staged.size());
+                loadProgress = Math.max(loadProgress, staged.size() + ++stagedChunks);
             } else if (message instanceof SubscriptionMessage.Changes changes) {
                 changes.events().forEach(this::stage);
             }

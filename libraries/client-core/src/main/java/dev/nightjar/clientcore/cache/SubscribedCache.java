@@ -88,7 +88,7 @@ public final class SubscribedCache implements LocalCache {
         cache.updater.start();
         try {
             if (!cache.contents.awaitLoad(
-                    cache.updater::maxLoadedEntries,
+                    cache.updater::loadProgress,
                     rpc.router()::arrivingBytes,
                     TimeUnit.NANOSECONDS.convert(rpc.timeout()))) {
                 throw new UnavailableException(
@@ -163,15 +163,15 @@ public final class SubscribedCache implements LocalCache {
     /** If no key is newer than the snapshot, and there are as many, then they are the same. */
     private void advanceIfUnchanged(Duration timeout) {
         Snapshot before = snapshot();
-        Store timed = store.withTimeout(timeout);
-        long revision = subscription.patterns().isEmpty() ? compareRanges(before, timed) : compareKeys(before, timed);
+        long revision =
+                subscription.patterns().isEmpty() ? compareRanges(before, timeout) : compareKeys(before, timeout);
         if (revision != 0) {
             contents.advanceUnlessChanged(before, revision);
         }
     }
 
     /** Returns the current revision, or 0 if the ranges have changed. */
-    private long compareRanges(Snapshot before, Store timed) {
+    private long compareRanges(Snapshot before, Duration timeout) {
         List<KeyRange> ranges = subscription.ranges();
         List<Compare> older = ranges.stream()
                 .map(range ->
@@ -180,7 +180,7 @@ public final class SubscribedCache implements LocalCache {
         List<Op> counts = ranges.stream()
                 .<Op>map(range -> Op.range(range).withCountOnly())
                 .toList();
-        Result.Txn now = timed.txn(new Op.Txn(older, counts, List.of()));
+        Result.Txn now = store.withTimeout(timeout).txn(new Op.Txn(older, counts, List.of()));
         boolean unchanged = now.succeeded()
                 && IntStream.range(0, ranges.size())
                         .allMatch(i -> ((Result.Range) now.results().get(i)).count()
@@ -189,21 +189,23 @@ public final class SubscribedCache implements LocalCache {
     }
 
     /** Like {@link #compareRanges}, but lists the keys, because the server cannot apply a pattern. */
-    private long compareKeys(Snapshot before, Store timed) {
+    private long compareKeys(Snapshot before, Duration timeout) {
+        long start = rpc.scheduler().nanoTime();
         var selection = new Selection(subscription);
         long revision = 0;
         int count = 0;
         try {
             for (KeyRange range : selection.scope()) {
-                Scan scan = timed.scan(Op.range(range).withKeysOnly().withRevision(revision));
+                Scan scan = store.withTimeout(timeout)
+                        .scan(Op.range(range).withKeysOnly().withRevision(revision));
                 revision = scan.revision();
                 for (KeyValue entry : scan) {
-                    if (selection.contains(entry.key())) {
-                        if (entry.modRevision() > before.revision()) {
-                            return 0;
-                        }
-                        count++;
+                    boolean selected = selection.contains(entry.key());
+                    if ((selected && entry.modRevision() > before.revision())
+                            || rpc.scheduler().nanoTime() - start > timeout.toNanos()) {
+                        return 0;
                     }
+                    count += selected ? 1 : 0;
                 }
             }
         } catch (CompactedException e) {

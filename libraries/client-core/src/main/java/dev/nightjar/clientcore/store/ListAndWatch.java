@@ -227,10 +227,10 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
                     : page.entries().stream()
                             .filter(entry -> selection.contains(entry.key()))
                             .toList();
-            if (!entries.isEmpty()) {
-                if (!subscription.keysOnly()) {
-                    mark = mark.with(Collections.max(entries, Comparator.comparingLong(KeyValue::modRevision)));
-                }
+            if (!entries.isEmpty() && !subscription.keysOnly()) {
+                mark = mark.with(Collections.max(entries, Comparator.comparingLong(KeyValue::modRevision)));
+            }
+            if (!entries.isEmpty() || closed || (!subscription.patterns().isEmpty() && nanosUntilBookmark() <= 0)) {
                 return new SnapshotChunk(entries);
             }
         }
@@ -272,8 +272,7 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
             listener.run();
         }
         wasHolding = holding;
-        long remainingNanos =
-                subscription.bookmarkInterval().toNanos() - (rpc.scheduler().nanoTime() - lastMessageNanos);
+        long remainingNanos = nanosUntilBookmark();
         boolean due = remainingNanos <= 0;
         if (holding || due) {
             inputs.forEach(Input::requestProgress);
@@ -291,6 +290,10 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
             timer.cancel(false);
         }
         return null;
+    }
+
+    private long nanosUntilBookmark() {
+        return subscription.bookmarkInterval().toNanos() - (rpc.scheduler().nanoTime() - lastMessageNanos);
     }
 
     private static KeyValue withoutValue(KeyValue entry) {

@@ -261,7 +261,7 @@ final class Messages {
             request.addRangesBuilder().setKey(key(range.key())).setRangeEnd(end(range));
         }
         for (Bytes pattern : subscription.patterns()) {
-            request.setPatternPrefix(namespace).addPatterns(wrap(pattern));
+            request.setPatternPrefix(namespace).addRangesBuilder().setPattern(wrap(pattern));
         }
         return request.build();
     }
@@ -276,12 +276,14 @@ final class Messages {
             case RESET -> new SubscriptionMessage.Reset(reason(response.getReset()));
             case SNAPSHOT ->
                 new SubscriptionMessage.SnapshotChunk(response.getSnapshot().getKvsList().stream()
+                        .filter(this::hasKey)
                         .map(this::subscribedEntry)
                         .toList());
             case SYNCED -> new SubscriptionMessage.Synced(revision, token);
             case CHANGES ->
                 new SubscriptionMessage.Changes(
                         response.getChanges().getEventsList().stream()
+                                .filter(event -> hasKey(event.getKv()))
                                 .map(this::event)
                                 .toList(),
                         revision == 0 ? OptionalLong.empty() : OptionalLong.of(revision),
@@ -289,6 +291,11 @@ final class Messages {
             case BOOKMARK -> new SubscriptionMessage.Bookmark(revision, token);
             case KIND_NOT_SET -> null;
         };
+    }
+
+    /** A pattern can match the namespace itself, which is not a key within it. */
+    private boolean hasKey(dev.nightjar.proto.v1.KeyValue entry) {
+        return entry.getKey().size() > namespace.size();
     }
 
     private static Reason reason(Reset reset) {

@@ -176,7 +176,8 @@ function toRows({ streams = [], watchers = [] }) {
 
 function toRow(watcher, stream) {
   const watchId = watcher.watch_id ?? '0';
-  const ranges = watcher.ranges.map((range) => ({ key: fromBase64(range.key), end: fromBase64(range.range_end) }));
+  const ranges = watcher.ranges.map((range) =>
+    ({ key: fromBase64(range.pattern || range.key), end: fromBase64(range.range_end), isPattern: Boolean(range.pattern) }));
   const searchable = [...ranges.map(({ key }) => key), fromText(stream.user ?? ''), stream.client ?? ''];
   const text = searchable.map((bytes) => escapeBytes(bytes)).join('\n').toLowerCase();
   return { id: `${stream.id}/${watchId}`, watchId, watcher, stream, ranges, state: STATES[watcher.state], text };
@@ -218,11 +219,11 @@ function tableRow({ watchId, watcher, stream, ranges, state }) {
     </tr>`;
 }
 
-function keyRange({ key, end }) {
+function keyRange({ key, end, isPattern }) {
   const bytes = (value) => html`<span class="bytes">${abbreviate(value, MAX_KEY_BYTES_SHOWN)}</span>`;
   const word = (text) => html`<span class="badge">${text}</span>`;
   if (end === '') {
-    return bytes(key);
+    return isPattern ? html`${bytes(key)} ${word('pattern')}` : bytes(key);
   }
   if (end === '\0') {
     return key === '\0' ? word('all keys') : html`${word('from')} ${bytes(key)}`;

@@ -112,11 +112,11 @@ final class WatcherListing {
         }
         for (int i = 0; i < keys.patterns().size() && bytes < MAX_KEY_BYTES_PER_WATCHER; i++) {
             byte[] pattern = keys.patterns().get(i).toText();
-            info.addPatterns(abbreviate(pattern));
+            info.addRangesBuilder().setPattern(abbreviate(pattern));
             bytes += Math.min(pattern.length, MAX_KEY_BYTES);
             keyCut |= pattern.length > MAX_KEY_BYTES;
         }
-        info.setTruncated(keyCut || info.getRangesCount() + info.getPatternsCount() < keys.size());
+        info.setTruncated(keyCut || info.getRangesCount() < keys.size());
     }
 
     private static ByteString abbreviate(byte[] key) {

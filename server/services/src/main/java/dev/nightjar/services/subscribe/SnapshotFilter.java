@@ -26,6 +26,13 @@ final class SnapshotFilter implements IndexScan.KeyFilter {
     private final KeySelector keys;
     private final long wildcards;
     private long remainingWork;
+
+    /** Whether the next key is examined whatever it costs, so that each chunk on a reader thread makes progress. */
+    private boolean mustAdvance;
+
+    /** Whether a key was accepted without being matched. It is the only one of its chunk. */
+    private boolean deferred;
+
     private byte @Nullable [] stopKey;
 
     SnapshotFilter(KeySelector keys, boolean inline) {
@@ -34,22 +41,25 @@ final class SnapshotFilter implements IndexScan.KeyFilter {
                 .mapToLong(pattern -> Math.max(1, pattern.wildcardCount()))
                 .sum();
         remainingWork = inline ? INLINE_WORK : READER_WORK;
+        mustAdvance = !inline;
     }
 
     @Override
     public byte @Nullable [] seek(byte[] key) {
         long work = workOf(key);
-        if (work > remainingWork && remainingWork < READER_WORK) {
+        if (work > remainingWork && !mustAdvance) {
             stopKey = key;
             return null;
         }
         remainingWork -= work;
-        return work > READER_WORK ? key : keys.seek(key);
+        mustAdvance = false;
+        deferred = remainingWork < 0;
+        return deferred ? key : keys.seek(key);
     }
 
     /** Matches a key that was too long to be matched under the lock of the index, where it would have delayed writes. */
     boolean rejects(KvView kv) {
-        return remainingWork < 0 && !keys.contains(kv.key());
+        return deferred && !keys.contains(kv.key());
     }
 
     /** Returns the key at which the work has run out, or null. */

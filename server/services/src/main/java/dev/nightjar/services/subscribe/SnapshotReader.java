@@ -39,6 +39,7 @@ final class SnapshotReader implements ChunkSender.Source {
     private final KeySelector keys;
     private final List<KeyRange> ranges;
     private final boolean keysOnly;
+    private final long bookmarkIntervalNanos;
     private int rangeIndex;
 
     /** Where the current range continues; null at its start. */
@@ -63,6 +64,7 @@ final class SnapshotReader implements ChunkSender.Source {
         keys = options.keys();
         ranges = keys.scope().ranges();
         keysOnly = options.keysOnly();
+        bookmarkIntervalNanos = keys.patterns().isEmpty() ? Long.MAX_VALUE : options.bookmarkIntervalNanos();
     }
 
     @Override
@@ -92,7 +94,7 @@ final class SnapshotReader implements ChunkSender.Source {
         if (!control.checkPermission()) {
             return;
         }
-        if (chunk.isReadable()) {
+        if (chunk.isReadable() || responses.idleNanos() >= bookmarkIntervalNanos) { // a silent stream looks dead
             responses.snapshot(chunk);
         }
         if (rangeIndex == ranges.size()) {

@@ -36,7 +36,7 @@ final class SubscribeCall extends ServerStreamCall<SubscribeRequest> {
     protected Status malformed(InvalidProtocolBufferException cause) {
         return Status.INVALID_ARGUMENT.withDescription(
                 cause instanceof TooManyElementsException
-                        ? "ranges: " + SubscribeOptions.SIZE_LIMIT
+                        ? "ranges: must have from 1 to " + SubscribeOptions.MAX_RANGES + " elements"
                         : "request: not a valid SubscribeRequest: " + cause.getMessage());
     }
 

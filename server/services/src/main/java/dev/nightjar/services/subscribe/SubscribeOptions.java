@@ -4,7 +4,6 @@
  */
 package dev.nightjar.services.subscribe;
 
-import com.google.protobuf.ByteString;
 import dev.nightjar.base.KeyPattern;
 import dev.nightjar.mvcc.range.KeyRange;
 import dev.nightjar.mvcc.range.KeySelector;
@@ -32,10 +31,8 @@ record SubscribeOptions(
         long bookmarkIntervalNanos,
         long changesAfter,
         @Nullable ResumeToken resumeToken) {
-    /** The largest number of ranges and patterns in a request. */
+    /** The largest number of ranges or patterns in a request. */
     static final int MAX_RANGES = 128;
-
-    static final String SIZE_LIMIT = "must have from 1 to " + MAX_RANGES + " elements together with patterns";
 
     private static final long MIN_BOOKMARK_MILLIS = 10;
     private static final long MAX_BOOKMARK_MILLIS = 3_600_000;
@@ -48,11 +45,7 @@ record SubscribeOptions(
      * @throws StatusException with {@code INVALID_ARGUMENT} and a description that starts with the field's name
      */
     static SubscribeOptions of(SubscribeRequest request, int maxKeyBytes) throws StatusException {
-        int count = request.getRangesCount() + request.getPatternsCount();
-        if (count == 0 || count > MAX_RANGES) {
-            throw invalid("ranges", SIZE_LIMIT + ", got " + count);
-        }
-        KeySelector keys = KeySelector.of(parseRanges(request, maxKeyBytes), parsePatterns(request));
+        KeySelector keys = parseKeys(request, maxKeyBytes);
         ResumeToken token = ResumeToken.parse(request.getResumeToken());
         if (token == null && !request.getResumeToken().isEmpty()) {
             throw invalid("resume_token", "malformed; pass the token of a response unchanged, or none for a snapshot");
@@ -75,13 +68,24 @@ record SubscribeOptions(
                 token);
     }
 
-    private static List<KeyRange> parseRanges(SubscribeRequest request, int maxKeyBytes) throws StatusException {
+    private static KeySelector parseKeys(SubscribeRequest request, int maxKeyBytes) throws StatusException {
         int count = request.getRangesCount();
-        List<KeyRange> ranges = new ArrayList<>(count);
+        if (count == 0 || count > MAX_RANGES) {
+            throw invalid("ranges", "must have from 1 to " + MAX_RANGES + " elements, got " + count);
+        }
+        List<KeyRange> ranges = new ArrayList<>();
+        List<KeyPattern> patterns = new ArrayList<>();
         long keyBytes = 0;
         for (int i = 0; i < count; i++) {
             byte[] key = request.getRanges(i).getKey().toByteArray();
             byte[] end = request.getRanges(i).getRangeEnd().toByteArray();
+            if (!request.getRanges(i).getPattern().isEmpty()) {
+                if (key.length + end.length > 0) {
+                    throw invalid("ranges[" + i + "].pattern", "cannot be combined with key or range_end");
+                }
+                patterns.add(parsePattern(request, i));
+                continue;
+            }
             if (key.length == 0) {
                 throw invalid("ranges[" + i + "].key", "must not be empty; the smallest key is one zero byte");
             }
@@ -99,20 +103,17 @@ record SubscribeOptions(
             }
             ranges.add(range);
         }
-        return ranges;
+        return KeySelector.of(ranges, patterns);
     }
 
-    private static List<KeyPattern> parsePatterns(SubscribeRequest request) throws StatusException {
-        byte[] prefix = request.getPatternPrefix().toByteArray();
-        List<KeyPattern> patterns = new ArrayList<>();
-        for (ByteString text : request.getPatternsList()) {
-            try {
-                patterns.add(KeyPattern.parse(prefix, text.toByteArray()));
-            } catch (IllegalArgumentException e) {
-                throw invalid("patterns[" + patterns.size() + "]", String.valueOf(e.getMessage()));
-            }
+    private static KeyPattern parsePattern(SubscribeRequest request, int index) throws StatusException {
+        try {
+            return KeyPattern.parse(
+                    request.getPatternPrefix().toByteArray(),
+                    request.getRanges(index).getPattern().toByteArray());
+        } catch (IllegalArgumentException e) {
+            throw invalid("ranges[" + index + "].pattern", String.valueOf(e.getMessage()));
         }
-        return patterns;
     }
 
     private static StatusException invalid(String field, String problem) {
@@ -153,7 +154,7 @@ record SubscribeOptions(
         digest.update(bytes);
     }
 
-    /** Returns null if the caller may read every range and the literal prefix of every pattern, and may write them if authors are requested. */
+    /** Returns null if the caller may read the scope of the keys, and may write it if authors are requested. */
     @Nullable
     ApiError checkRead(RequestPermissions permissions) {
         AuthView view = permissions.view();

@@ -23,6 +23,7 @@ import dev.nightjar.proto.etcdserverpb.AuthUserChangePasswordRequest;
 import dev.nightjar.proto.etcdserverpb.AuthUserDeleteRequest;
 import dev.nightjar.proto.etcdserverpb.AuthUserGrantRoleRequest;
 import dev.nightjar.proto.etcdserverpb.AuthUserRevokeRoleRequest;
+import dev.nightjar.proto.v1.KeyRange;
 import dev.nightjar.proto.v1.SubscribeResponse;
 import dev.nightjar.services.ChunkedResponse.MinReadRate;
 import dev.nightjar.state.ApiError;
@@ -98,7 +99,12 @@ final class SubscribePermissionTest {
     }
 
     private TestSubscription matchAsAlice(String pattern) throws Exception {
-        return member.subscribe(prefixes().addPatterns(bytes(pattern)).build().toByteArray(), member.login("alice"));
+        return member.subscribe(
+                prefixes()
+                        .addRanges(KeyRange.newBuilder().setPattern(bytes(pattern)))
+                        .build()
+                        .toByteArray(),
+                member.login("alice"));
     }
 
     @ParameterizedTest

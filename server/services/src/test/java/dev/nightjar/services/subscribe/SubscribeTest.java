@@ -85,7 +85,7 @@ final class SubscribeTest {
         List<String> keys = List.of("a", "n/1/a", "n/1/b", "n/1/x/a", "n/2/a", "n/2/b", "z/a");
         member.put("1", keys);
         TestSubscription subscription =
-                member.subscribe(prefixes("n/2").addPatterns(bytes("n/*/a")).addPatterns(bytes("z/**")));
+                member.subscribe(prefixes("n/2").addRanges(pattern("n/*/a")).addRanges(pattern("z/**")));
 
         assertThat(describe(subscription.readTo(2)))
                 .containsExactly("reset INITIAL", "snapshot n/1/a=1 n/2/a=1 n/2/b=1 z/a=1", "synced @2");
@@ -96,11 +96,11 @@ final class SubscribeTest {
 
     @Test
     void a_token_is_bound_to_its_patterns_but_not_to_their_order_or_spelling() throws Exception {
-        String token = currentToken(prefixes().addPatterns(bytes("a/*")).addPatterns(bytes("b/*")));
-        SubscribeRequest.Builder resumed = prefixes().setResumeToken(token).addPatterns(bytes("\\x62/*"));
+        String token = currentToken(prefixes().addRanges(pattern("a/*")).addRanges(pattern("b/*")));
+        SubscribeRequest.Builder resumed = prefixes().setResumeToken(token).addRanges(pattern("\\x62/*"));
 
         assertThat(describe(member.subscribe(resumed).next())).isEqualTo("reset DIVERGED");
-        assertThat(describe(member.subscribe(resumed.addPatterns(bytes("a/*"))).next()))
+        assertThat(describe(member.subscribe(resumed.addRanges(pattern("a/*"))).next()))
                 .isEqualTo("bookmark @1");
     }
 
@@ -115,11 +115,25 @@ final class SubscribeTest {
         member.fill("b/", 2000, 1);
 
         for (String pattern : List.of("**/k*2", "**/" + "*k".repeat(14) + "*2")) {
-            assertThat(entries(member.subscribe(prefixes().addPatterns(bytes(pattern)))
+            assertThat(entries(member.subscribe(prefixes().addRanges(pattern(pattern)))
                             .readUntil(SubscribeResponse::hasSynced)))
                     .extracting(kv -> kv.getKey().toStringUtf8())
                     .isEqualTo(keys.stream().map(key -> key + "2").toList());
         }
+    }
+
+    @Test
+    void a_long_search_for_matches_sends_empty_chunks_instead_of_bookmarks() throws Exception {
+        for (int i = 0; i < 20; i++) {
+            member.put(i + "k".repeat(100_000), "");
+        }
+        SubscribeRequest.Builder request = prefixes().setBookmarkIntervalMs(10);
+        for (int i = 0; i < 10; i++) {
+            request.addRanges(pattern("*k".repeat(15) + "*z" + i));
+        }
+
+        assertThat(describe(member.subscribe(request).readUntil(SubscribeResponse::hasSynced)))
+                .containsOnly("reset INITIAL", "snapshot", "synced @21");
     }
 
     @Test
@@ -424,8 +438,8 @@ final class SubscribeTest {
         fields.put(prefixes().addRanges(range("b", "a")), "ranges[0].range_end");
         fields.put(prefixes().addRanges(range("k".repeat(MAX_REQUEST_BYTES + 1), "")), "ranges[0].key");
         fields.put(prefixes().addRanges(range("a", "k".repeat(MAX_REQUEST_BYTES))), "ranges[0].range_end");
-        fields.put(prefixes("a").addAllPatterns(Collections.nCopies(128, bytes("*"))), "ranges");
-        fields.put(prefixes().addPatterns(bytes("*")).addPatterns(bytes("a**")), "patterns[1]");
+        fields.put(prefixes().addRanges(pattern("*").toBuilder().setKey(bytes("a"))), "ranges[0].pattern");
+        fields.put(prefixes().addRanges(pattern("*")).addRanges(pattern("a**")), "ranges[1].pattern");
         fields.put(prefixes("a").setChangesAfter(-1), "changes_after");
         fields.put(prefixes("a").setResumeToken("1"), "resume_token");
         for (long millis : new long[] {-1, 9, 3_600_001, Long.MAX_VALUE}) {
@@ -436,6 +450,10 @@ final class SubscribeTest {
             assertInvalid(member.subscribe(entry.getKey()), entry.getValue());
         }
         assertInvalid(member.subscribe(new byte[] {0x0a, 0x7f}, Map.of()), "request");
+    }
+
+    private static KeyRange pattern(String text) {
+        return KeyRange.newBuilder().setPattern(bytes(text)).build();
     }
 
     private static KeyRange range(String key, String end) {

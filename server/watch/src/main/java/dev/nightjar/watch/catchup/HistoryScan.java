@@ -81,6 +81,7 @@ public final class HistoryScan<W> extends CatchUpPass<W> {
         current = change;
         matched = false;
         index.match(change.key(), onMatch);
+        collector.chargePatterns(index);
         onChangeRead(change, matched);
         return true;
     }

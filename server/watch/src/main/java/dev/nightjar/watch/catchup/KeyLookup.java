@@ -6,7 +6,6 @@ package dev.nightjar.watch.catchup;
 
 import dev.nightjar.mvcc.Change;
 import dev.nightjar.mvcc.ChangeSource;
-import dev.nightjar.mvcc.range.KeySelector;
 import dev.nightjar.watch.match.RangeIndex;
 import dev.nightjar.watch.match.WatchedRange;
 import dev.nightjar.watch.model.WatchLimits;
@@ -18,7 +17,8 @@ import java.util.Set;
 
 /**
  * A pass that finds each range's changes through the key index. Its cost depends only on the changes it finds, so a
- * watcher that is a million revisions behind on a rarely written key catches up in one pass.
+ * watcher that is a million revisions behind on a rarely written key catches up in one pass. It does not
+ * serve patterns, each of which would read all changes under its literal prefix.
  */
 public final class KeyLookup<W> extends CatchUpPass<W> {
     /** Ranges with too many keys or changes for a lookup. */
@@ -48,11 +48,10 @@ public final class KeyLookup<W> extends CatchUpPass<W> {
     private void lookUp(WatchedRange<Entry<W>> range) {
         long from = range.minRevision();
         visitedRevision = 0;
-        KeySelector keys = range.keys();
-        List<ChangeSource.Bounds> bounds = keys.scope().ranges().stream()
+        List<ChangeSource.Bounds> bounds = range.keys().ranges().ranges().stream()
                 .map(part -> new ChangeSource.Bounds(part.key(), part.upperBound()))
                 .toList();
-        long end = history.store().scanKeys(bounds, from, publishedRevision, change -> visit(range, keys, change));
+        long end = history.store().scanKeys(bounds, from, publishedRevision, change -> visit(range, change));
         if (end == ChangeSource.TOO_MANY_CHANGES) {
             denseRanges.add(range);
         } else if (end > from) {
@@ -60,14 +59,14 @@ public final class KeyLookup<W> extends CatchUpPass<W> {
         }
     }
 
-    private boolean visit(WatchedRange<Entry<W>> range, KeySelector keys, Change change) {
+    private boolean visit(WatchedRange<Entry<W>> range, Change change) {
         if (change.revision() != visitedRevision) {
             if (visitedRevision != 0 && isFull()) {
                 return false;
             }
             visitedRevision = change.revision();
         }
-        onChangeRead(change, keys.contains(change.key()) && collector.add(range, change));
+        onChangeRead(change, collector.add(range, change));
         return true;
     }
 

@@ -39,6 +39,9 @@ public final class MatchCollector<M extends WatchedRange.Member<M>> {
     /** A change can match any number of overlapping ranges, so a step is also bounded in (range, change) pairs. */
     private static final int PAIRS_PER_CHANGE = 4;
 
+    /** This many steps through a {@link PatternTree} count as one pair. */
+    private static final int PATTERN_STEPS_PER_PAIR = 64;
+
     private final WatchLimits.Revision limits;
     private final List<WatchedRange<M>> ranges = new ArrayList<>();
     private final List<WatchedRange<Part<M>>> parts = new ArrayList<>();
@@ -47,7 +50,7 @@ public final class MatchCollector<M extends WatchedRange.Member<M>> {
     private @Nullable Change current;
     private long revision;
     private long heldBytes;
-    private int stepPairs;
+    private long stepPairs;
     private @Nullable Matches first;
 
     public MatchCollector(WatchLimits.Revision limits) {
@@ -101,6 +104,12 @@ public final class MatchCollector<M extends WatchedRange.Member<M>> {
         current = change;
         index.match(change.key(), onRange, onPart);
         current = null;
+        chargePatterns(index);
+    }
+
+    /** Counts the work that the patterns of an index have just taken against the current step. */
+    public void chargePatterns(RangeIndex<M> index) {
+        stepPairs += index.takePatternSteps() / PATTERN_STEPS_PER_PAIR;
     }
 
     private void addToRange(WatchedRange<M> range) {

@@ -79,6 +79,8 @@ final class PatternTree<M extends WatchedRange.Member<M>> {
     /** The position of the current key, as if all keys so far were in one array. Branches thus need no reset. */
     private long keyPosition;
 
+    private long steps;
+
     /** Adds a pattern unless an equal one exists, and returns the one that is in the tree. */
     WatchedPattern<M> insert(WatchedPattern<M> watched) {
         Literal<M> last = pathOf(watched.pattern).getLast();
@@ -111,12 +113,15 @@ final class PatternTree<M extends WatchedRange.Member<M>> {
         return root.literals.isEmpty();
     }
 
-    /** Visits the patterns that match the key. */
-    void match(byte[] key, Consumer<WatchedRange<M>> visitor) {
-        if (!isEmpty()) {
-            matchLiterals(root, key, 0, visitor);
-            keyPosition += key.length + 1;
+    /** Visits the patterns that match the key, and returns the number of offsets that were tried. */
+    long match(byte[] key, Consumer<WatchedRange<M>> visitor) {
+        if (isEmpty()) {
+            return 0;
         }
+        steps = 0;
+        matchLiterals(root, key, 0, visitor);
+        keyPosition += key.length + 1;
+        return steps;
     }
 
     private void matchLiterals(Branch<M> branch, byte[] key, int start, Consumer<WatchedRange<M>> visitor) {
@@ -135,6 +140,7 @@ final class PatternTree<M extends WatchedRange.Member<M>> {
         if (branch != null && keyPosition + start >= branch.untried) {
             for (int end = start; end >= 0; end = wildcard.nextEnd(key, end)) {
                 branch.untried = keyPosition + end + 1;
+                steps++;
                 matchLiterals(branch, key, end, visitor);
             }
         }

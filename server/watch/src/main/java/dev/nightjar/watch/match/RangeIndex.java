@@ -25,6 +25,7 @@ public final class RangeIndex<M extends WatchedRange.Member<M>> {
     private @Nullable RangeSetIndex<M> sets;
 
     private int size;
+    private long patternSteps;
 
     /**
      * @param seed a random number unknown to clients, so that they cannot provoke hash collisions or an unbalanced tree
@@ -79,7 +80,7 @@ public final class RangeIndex<M extends WatchedRange.Member<M>> {
 
     private void matchSingleRanges(byte[] key, Consumer<WatchedRange<M>> visitor) {
         prefixes.match(key, 0, visitor);
-        patterns.match(key, visitor);
+        patternSteps += patterns.match(key, visitor);
         WatchedRange<M> single = keys.get(key);
         if (single != null) {
             visitor.accept(single);
@@ -88,6 +89,13 @@ public final class RangeIndex<M extends WatchedRange.Member<M>> {
         if (!openEnded.isEmpty()) {
             openEnded.headMap(key, true).values().forEach(visitor);
         }
+    }
+
+    /** Returns the work that patterns have taken since the last call, whether or not they matched. */
+    long takePatternSteps() {
+        long steps = patternSteps + (sets == null ? 0 : sets.takePatternSteps());
+        patternSteps = 0;
+        return steps;
     }
 
     boolean hasNoRanges() {

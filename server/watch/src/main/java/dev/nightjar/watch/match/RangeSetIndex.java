@@ -67,6 +67,10 @@ final class RangeSetIndex<M extends WatchedRange.Member<M>> {
         parts.match(key, visitor);
     }
 
+    long takePatternSteps() {
+        return parts.takePatternSteps();
+    }
+
     boolean isEmpty() {
         return parts.hasNoRanges();
     }

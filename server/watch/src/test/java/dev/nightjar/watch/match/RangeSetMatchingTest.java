@@ -60,6 +60,16 @@ class RangeSetMatchingTest {
     }
 
     @Test
+    void patterns_use_up_a_step_even_if_they_do_not_match() {
+        add("a,**/*z");
+        var collector = new MatchCollector<Member>(new WatchLimits.Revision(LARGE, LARGE, LARGE, 1));
+        collector.match(
+                index,
+                store.write(List.of(new MemoryStore.Op("k".repeat(300), ""))).getFirst());
+        assertThat(collector.isStepFull()).isTrue();
+    }
+
+    @Test
     void key_in_an_own_range_visits_one_set() {
         assertThat(match(LARGE, "node/77/x").ranges())
                 .containsExactly(nodes.get(77).range());

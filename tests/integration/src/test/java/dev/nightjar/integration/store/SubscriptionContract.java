@@ -83,9 +83,10 @@ abstract class SubscriptionContract {
                 .map(key -> Op.put(key, "1"))
                 .toArray(Op[]::new);
         tenant.txn(Op.when().then(puts));
+        store.put("t*", "the namespace itself");
+        assertThat(snapshotKeys(subscribe(tenant, Subscription.pattern("*")))).containsExactly("a", "d");
         Subscription selected = Subscription.key("d").withPattern("**/a").withPattern("*/" + Subscription.quote("*"));
-        Reader reader = new Reader();
-        tenant.subscribe(selected.withBookmarkInterval(Duration.ofHours(1))).subscribe(reader);
+        Reader reader = subscribe(tenant, selected);
 
         assertThat(snapshotKeys(reader)).containsExactly("a", "b/a", "c/*", "d");
         store.put("tx/a", "1");
@@ -231,7 +232,7 @@ abstract class SubscriptionContract {
     void rejection_and_server_close_are_signalled_without_demand() {
         assertThat(subscribe(Subscription.pattern("a**")).error.join())
                 .isInstanceOf(InvalidRequestException.class)
-                .hasMessageContaining("patterns[0]: ** must be a whole segment");
+                .hasMessageContaining("ranges[0].pattern: ** must be a whole segment");
         assertThat(subscribe(Subscription.key("")).error.join()).isInstanceOf(InvalidRequestException.class);
         assertThat(subscribe(Subscription.key("a").withResumeToken(server.lacksSubscribe() ? "etcd.1" : "1"))
                         .error
@@ -279,6 +280,10 @@ abstract class SubscriptionContract {
     }
 
     Reader subscribe(Subscription subscription) {
+        return subscribe(store, subscription);
+    }
+
+    private static Reader subscribe(Store store, Subscription subscription) {
         Reader reader = new Reader();
         store.subscribe(subscription.withBookmarkInterval(Duration.ofHours(1))).subscribe(reader);
         return reader;

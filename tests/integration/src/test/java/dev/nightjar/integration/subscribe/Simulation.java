@@ -322,7 +322,10 @@ final class Simulation implements AutoCloseable {
         List<ByteString> patterns = keys.patterns();
         List<KeyRange> ranges =
                 patterns.isEmpty() || random.nextBoolean() ? keys.ranges(MAX_RANGES - patterns.size()) : List.of();
-        return newSubscriber(ranges, request -> request.addAllPatterns(patterns));
+        return newSubscriber(ranges, request -> {
+            patterns.forEach(pattern -> request.addRangesBuilder().setPattern(pattern));
+            return request;
+        });
     }
 
     private Subscriber newSubscriber(List<KeyRange> ranges) {

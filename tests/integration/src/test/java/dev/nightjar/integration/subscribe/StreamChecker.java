@@ -63,10 +63,14 @@ final class StreamChecker {
         this.request =
                 request.toBuilder().clearResumeToken().clearBookmarkIntervalMs().build();
         this.ranges = request.getRangesList().stream()
+                .filter(range -> range.getPattern().isEmpty())
                 .map(range -> new KeyRange(range.getKey(), range.getRangeEnd()))
                 .toList();
-        this.patterns =
-                request.getPatternsList().stream().map(RandomKeys::matcher).toList();
+        this.patterns = request.getRangesList().stream()
+                .filter(range -> !range.getPattern().isEmpty())
+                .map(range -> range.getPattern())
+                .map(RandomKeys::matcher)
+                .toList();
         this.model = model;
         this.situations = situations;
         this.revision = model.revisionOf(request.getResumeToken(), this.request);
@@ -206,7 +210,9 @@ final class StreamChecker {
 
     private void assertSize(List<? extends Message> entries) {
         int bytes = entries.stream().mapToInt(Message::getSerializedSize).sum();
-        assertThat(entries.size()).as("entries in a response").isPositive();
+        if (patterns.isEmpty() || phase != Phase.SNAPSHOT) {
+            assertThat(entries.size()).as("entries in a response").isPositive();
+        }
         if (entries.size() > 1) {
             assertThat(bytes).as("bytes of %d entries", entries.size()).isLessThanOrEqualTo(MAX_ENTRY_BYTES);
         }

@@ -6,6 +6,7 @@ package dev.nightjar.ctl.print;
 
 import dev.nightjar.cli.text.Numbers;
 import dev.nightjar.cli.text.Quoted;
+import dev.nightjar.proto.v1.KeyRange;
 import dev.nightjar.proto.v1.ListWatchersResponse;
 import dev.nightjar.proto.v1.StreamInfo;
 import dev.nightjar.proto.v1.WatcherInfo;
@@ -16,7 +17,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.stream.Stream;
 
 /** The table of the {@code watchers} command. */
 final class WatcherRows {
@@ -35,9 +35,6 @@ final class WatcherRows {
 
     private static final int KEY_COLUMN = COLUMNS.indexOf("KEY");
 
-    /** The cells of one range or pattern. */
-    private record Keys(String key, String rangeEnd) {}
-
     private WatcherRows() {}
 
     /** Returns the line that summarizes all watchers of the member. */
@@ -48,40 +45,31 @@ final class WatcherRows {
                 + ", queued " + Numbers.size(totals.getQueuedBytes());
     }
 
-    /** Returns a row for each watcher, followed by one for each of its further ranges and patterns. */
+    /** Returns a row for each watcher, followed by one for each of its further ranges. */
     static List<List<String>> of(ListWatchersResponse response) {
         Map<Long, StreamInfo> streams = new HashMap<>();
         response.getStreamsList().forEach(stream -> streams.put(stream.getId(), stream));
         List<List<String>> rows = new ArrayList<>();
         for (WatcherInfo watcher : response.getWatchersList()) {
-            List<Keys> keys = keysOf(watcher);
-            StreamInfo stream = streams.getOrDefault(watcher.getStreamId(), StreamInfo.getDefaultInstance());
-            rows.add(row(watcher, stream, keys.isEmpty() ? new Keys("", "") : keys.getFirst()));
-            keys.stream().skip(1).map(WatcherRows::continuation).forEach(rows::add);
+            rows.add(row(watcher, streams.getOrDefault(watcher.getStreamId(), StreamInfo.getDefaultInstance())));
+            watcher.getRangesList().stream()
+                    .skip(1)
+                    .forEach(range -> rows.add(continuation(key(range), rangeEnd(range))));
             if (watcher.getTruncated()) {
-                rows.add(continuation(new Keys("(truncated)", "")));
+                rows.add(continuation("(truncated)", ""));
             }
         }
         return rows;
     }
 
-    private static List<Keys> keysOf(WatcherInfo watcher) {
-        return Stream.concat(
-                        watcher.getRangesList().stream()
-                                .map(range -> new Keys(
-                                        Quoted.ifNeeded(range.getKey()), Quoted.ifNeeded(range.getRangeEnd()))),
-                        watcher.getPatternsList().stream()
-                                .map(pattern -> new Keys(Quoted.ifNeeded(pattern), "(pattern)")))
-                .toList();
-    }
-
-    private static List<String> row(WatcherInfo watcher, StreamInfo stream, Keys keys) {
+    private static List<String> row(WatcherInfo watcher, StreamInfo stream) {
+        KeyRange range = watcher.getRangesCount() == 0 ? KeyRange.getDefaultInstance() : watcher.getRanges(0);
         return List.of(
                 Long.toString(watcher.getLag()),
                 watcher.getState().name().toLowerCase(Locale.ROOT),
                 Long.toString(watcher.getNextRevision()),
-                keys.key(),
-                keys.rangeEnd(),
+                key(range),
+                rangeEnd(range),
                 stream.getClient(),
                 Quoted.ifNeeded(stream.getUserBytes()),
                 Long.toString(watcher.getStreamId()),
@@ -90,10 +78,18 @@ final class WatcherRows {
                 Boolean.toString(stream.getWritable()));
     }
 
-    private static List<String> continuation(Keys keys) {
+    private static String key(KeyRange range) {
+        return Quoted.ifNeeded(range.getPattern().isEmpty() ? range.getKey() : range.getPattern());
+    }
+
+    private static String rangeEnd(KeyRange range) {
+        return range.getPattern().isEmpty() ? Quoted.ifNeeded(range.getRangeEnd()) : "(pattern)";
+    }
+
+    private static List<String> continuation(String key, String rangeEnd) {
         List<String> cells = new ArrayList<>(Collections.nCopies(COLUMNS.size(), ""));
-        cells.set(KEY_COLUMN, keys.key());
-        cells.set(KEY_COLUMN + 1, keys.rangeEnd());
+        cells.set(KEY_COLUMN, key);
+        cells.set(KEY_COLUMN + 1, rangeEnd);
         return cells;
     }
 }
