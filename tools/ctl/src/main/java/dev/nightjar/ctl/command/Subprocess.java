@@ -11,8 +11,11 @@ import java.io.PrintStream;
 import java.io.UncheckedIOException;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Pattern;
 
 /** Runs a user-supplied program with empty input and forwards its output to the console. */
 public final class Subprocess {
@@ -21,6 +24,9 @@ public final class Subprocess {
 
     /** Set by the start script, which overrides {@code LC_ALL} for the JVM, to the value that the user had. */
     private static final String CALLER_LOCALE_PROPERTY = "nightjar.caller.locale";
+
+    /** How the JDK reports {@code E2BIG}. The text that follows the number depends on the locale. */
+    private static final Pattern TOO_LARGE = Pattern.compile("error(=|: )7\\b");
 
     private Subprocess() {}
 
@@ -39,16 +45,34 @@ public final class Subprocess {
     /** Starts a program; see {@link #run}. It may block on its output until {@link #await} is called. */
     public static Process start(List<String> arguments, Map<String, String> variables) throws IOException {
         Charset charset = Charset.forName(System.getProperty("sun.jnu.encoding"), StandardCharsets.UTF_8);
-        if (!Platform.isWindows() && !charset.newEncoder().canEncode(String.join(" ", arguments))) {
-            throw new IOException("the command has characters that cannot be encoded as "
-                    + charset); // the JDK would substitute question marks
+        requireEncodable("the command", String.join(" ", arguments), charset);
+        for (var variable : variables.entrySet()) {
+            requireEncodable(variable.getKey(), variable.getValue(), charset);
         }
         ProcessBuilder builder = new ProcessBuilder(arguments);
         restoreLocale(builder.environment());
         builder.environment().putAll(variables);
-        Process process = builder.start();
-        process.getOutputStream().close();
-        return process;
+        try {
+            Process process = builder.start();
+            process.getOutputStream().close();
+            return process;
+        } catch (IOException e) {
+            if (variables.isEmpty() || !TOO_LARGE.matcher(String.valueOf(e.getMessage())).find()) {
+                throw e;
+            }
+            var largest = Collections.max(variables.entrySet(), Comparator.comparingInt(each -> each.getValue().length()));
+            throw new IOException(
+                    "the environment is too large for this system: " + largest.getKey() + " has "
+                            + largest.getValue().getBytes(charset).length + " bytes",
+                    e);
+        }
+    }
+
+    /** The JDK would substitute question marks. */
+    private static void requireEncodable(String name, String text, Charset charset) throws IOException {
+        if (text.contains("\0") || (!Platform.isWindows() && !charset.newEncoder().canEncode(text))) {
+            throw new IOException(name + " has characters that cannot be encoded as " + charset);
+        }
     }
 
     /** Forwards the output of a program until it ends, and returns its exit code. */

@@ -28,7 +28,8 @@ import picocli.CommandLine.Parameters;
         description = {
             "Prints the events of a key or range until interrupted.",
             "PROGRAM runs for each event and receives it in ETCD_WATCH_KEY, ETCD_WATCH_VALUE,"
-                    + " ETCD_WATCH_EVENT_TYPE and ETCD_WATCH_REVISION.",
+                    + " ETCD_WATCH_EVENT_TYPE and ETCD_WATCH_REVISION. To continue later without a gap, save"
+                    + " ETCD_WATCH_NEXT_REVISION after handling the event, and pass it to --rev.",
             "KEY and RANGE_END can also be set with ETCDCTL_WATCH_KEY and ETCDCTL_WATCH_RANGE_END."
         })
 public final class WatchCommand extends CtlCommand {
@@ -103,7 +104,7 @@ public final class WatchCommand extends CtlCommand {
                         .setPrevKv(prevKv)
                         .setProgressNotify(progressNotify)
                         .build(),
-                program);
+                new WatchProgram(program));
     }
 
     /** Returns the number of arguments after {@code --}, or -1 if there is no separator. */

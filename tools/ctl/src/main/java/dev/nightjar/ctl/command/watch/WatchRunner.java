@@ -4,25 +4,20 @@
  */
 package dev.nightjar.ctl.command.watch;
 
-import dev.nightjar.cli.text.Quoted;
 import dev.nightjar.clientcore.Errors;
 import dev.nightjar.ctl.command.CommandLines;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.LineReader;
-import dev.nightjar.ctl.command.Subprocess;
 import dev.nightjar.ctl.command.Tokenizer;
 import dev.nightjar.ctl.connection.Connection;
 import dev.nightjar.ctl.connection.CtlException;
 import dev.nightjar.ctl.connection.ExitCode;
 import dev.nightjar.ctl.connection.RpcErrors;
-import dev.nightjar.ctl.print.Formats;
 import dev.nightjar.ctl.print.Printer;
 import dev.nightjar.proto.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.proto.etcdserverpb.WatchResponse;
-import dev.nightjar.proto.mvccpb.Event;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
-import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -33,7 +28,6 @@ import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -211,40 +205,8 @@ final class WatchRunner {
             printer.watch(response);
             watcher.advancePast(
                     response.getEvents(response.getEventsCount() - 1).getKv().getModRevision());
-            if (!watcher.target.program().isEmpty()) {
-                for (Event event : response.getEventsList()) {
-                    runProgram(
-                            watcher.target.program(),
-                            event,
-                            response.getHeader().getRevision());
-                }
-            }
+            watcher.target.program().run(response.getEventsList(), console);
         }
-    }
-
-    /** Runs the user's program for one event, and fails the watch if the program fails. */
-    private void runProgram(List<String> program, Event event, long revision) {
-        Map<String, String> variables = Map.of(
-                "ETCD_WATCH_REVISION", Long.toString(revision),
-                "ETCD_WATCH_EVENT_TYPE", Quoted.of(Formats.eventType(event)),
-                "ETCD_WATCH_KEY", Quoted.of(event.getKv().getKey()),
-                "ETCD_WATCH_VALUE", Quoted.of(event.getKv().getValue()));
-        String error;
-        try {
-            int exit = Subprocess.run(program, variables, console);
-            if (exit == 0) {
-                return;
-            }
-            error = "exit status " + exit;
-        } catch (IOException e) {
-            error = String.valueOf(e.getMessage());
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            error = "interrupted";
-        }
-        String command = program.stream().map(Quoted::of).collect(Collectors.joining(" ", "[", "]"));
-        console.notice("command " + command + " error (" + error + ")");
-        throw new CtlException(ExitCode.ERROR, "");
     }
 
     private void onProgress(WatchResponse response) {
@@ -352,10 +314,6 @@ final class WatchRunner {
         }
     }
 
-    /**
-     * A watcher to create.
-     *
-     * @param program the command to run for each event; empty for none
-     */
-    record WatchTarget(WatchCreateRequest request, List<String> program) {}
+    /** A watcher to create. */
+    record WatchTarget(WatchCreateRequest request, WatchProgram program) {}
 }
