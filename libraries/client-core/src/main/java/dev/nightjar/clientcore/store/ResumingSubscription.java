@@ -10,6 +10,7 @@ import dev.nightjar.SubscriptionMessage;
 import dev.nightjar.UnavailableException;
 import dev.nightjar.clientcore.Backoff;
 import dev.nightjar.clientcore.Rpc;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -19,8 +20,7 @@ final class ResumingSubscription implements Source<SubscriptionMessage> {
     private static final Logger LOG = LoggerFactory.getLogger(ResumingSubscription.class);
 
     private final Rpc rpc;
-    private final Messages messages;
-    private final Subscription subscription;
+    private final Function<String, Source<SubscriptionMessage>> opener;
     private final Backoff backoff = new Backoff(20, 1000);
 
     private volatile Source<SubscriptionMessage> current;
@@ -31,11 +31,23 @@ final class ResumingSubscription implements Source<SubscriptionMessage> {
     private String resumeToken;
 
     ResumingSubscription(Rpc rpc, Messages messages, Subscription subscription) {
+        this(
+                rpc,
+                SubscribeSource.open(rpc, messages, subscription, true),
+                subscription.resumeToken(),
+                token -> SubscribeSource.open(rpc, messages, subscription.withResumeToken(token), true));
+    }
+
+    /** @param opener opens the successor of a stream, given the resume token */
+    ResumingSubscription(
+            Rpc rpc,
+            Source<SubscriptionMessage> first,
+            String resumeToken,
+            Function<String, Source<SubscriptionMessage>> opener) {
         this.rpc = rpc;
-        this.messages = messages;
-        this.subscription = subscription;
-        resumeToken = subscription.resumeToken();
-        current = SubscribeSource.open(rpc, messages, subscription, true);
+        this.opener = opener;
+        this.resumeToken = resumeToken;
+        current = first;
     }
 
     @Override
@@ -69,7 +81,7 @@ final class ResumingSubscription implements Source<SubscriptionMessage> {
         try {
             while (!rpc.threads().awaitClose(backoff.nextMillis(rpc.scheduler().random())) && !closed) {
                 try {
-                    current = SubscribeSource.open(rpc, messages, subscription.withResumeToken(resumeToken), true);
+                    current = opener.apply(resumeToken);
                     current.onChange(listener);
                     return;
                 } catch (UnavailableException e) {

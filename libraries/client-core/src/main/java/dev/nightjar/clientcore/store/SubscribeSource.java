@@ -23,7 +23,7 @@ final class SubscribeSource implements Source<SubscriptionMessage> {
     private final Messages messages;
     private @Nullable SubscriptionMessage first;
 
-    private SubscribeSource(Call call, Messages messages, @Nullable SubscriptionMessage first) {
+    SubscribeSource(Call call, Messages messages, @Nullable SubscriptionMessage first) {
         this.call = call;
         this.messages = messages;
         this.first = first;
