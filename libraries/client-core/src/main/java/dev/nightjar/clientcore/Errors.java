@@ -16,6 +16,7 @@ import java.io.IOException;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Classifies the errors of the etcd API, many of which differ only in their text, and converts them to the exceptions
@@ -29,6 +30,7 @@ public final class Errors {
     public static final String COMPACTED = "etcdserver: mvcc: required revision has been compacted";
     public static final String FUTURE_REVISION = "etcdserver: mvcc: required revision is a future revision";
     public static final String NOT_FOR_LEARNERS = "etcdserver: rpc not supported for learner";
+    public static final String NO_LEADER = "etcdserver: no leader";
     public static final String LEASE_NOT_FOUND = "etcdserver: requested lease not found";
 
     static final String TIMEOUT = "etcdserver: request timed out";
@@ -42,7 +44,7 @@ public final class Errors {
 
     /** Temporary conditions under which a request is rejected before it has any effect. */
     private static final Set<String> TRY_AGAIN = Set.of(
-            "etcdserver: no leader",
+            NO_LEADER,
             "etcdserver: too many requests",
             NOT_FOR_LEARNERS,
             "etcdserver: not capable",
@@ -73,6 +75,12 @@ public final class Errors {
 
     private static final Pattern GO_STATUS = Pattern.compile("rpc error: code = (\\w+) desc = (.*)");
 
+    private static final class WatcherCanceled extends Exception {
+        WatcherCanceled(String reason) {
+            super(reason, null, false, false);
+        }
+    }
+
     private Errors() {}
 
     /** Returns the text of an error, which is never empty. */
@@ -100,7 +108,7 @@ public final class Errors {
                     // OK: a server that shuts down may end a stream normally. INTERNAL: a stream was reset.
                     case OK, UNAVAILABLE, DEADLINE_EXCEEDED, CANCELLED -> true;
                     case INTERNAL ->
-                        status.getCause() != null
+                        (status.getCause() != null && cancelReason(status) == null)
                                 || text.contains("RST_STREAM")
                                 || text.contains("end-of-stream")
                                 || text.contains("GOAWAY");
@@ -169,6 +177,15 @@ public final class Errors {
 
     /** Converts the cancel reason of a watcher, which is an error text or a whole status in the format of grpc-go. */
     public static Status ofCancelReason(String reason) {
+        return parseCancelReason(reason).withCause(new WatcherCanceled(reason));
+    }
+
+    /** Returns the server's own words if the status is from {@link #ofCancelReason}, and otherwise null. */
+    public static @Nullable String cancelReason(Status status) {
+        return status.getCause() instanceof WatcherCanceled canceled ? canceled.getMessage() : null;
+    }
+
+    private static Status parseCancelReason(String reason) {
         Matcher status = GO_STATUS.matcher(reason);
         if (status.matches()) {
             for (Status.Code code : Status.Code.values()) {

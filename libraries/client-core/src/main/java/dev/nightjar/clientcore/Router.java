@@ -16,6 +16,11 @@ public interface Router {
      */
     CallTransport route();
 
+    /** Returns the router for the attempts of one request, which may keep state between them. */
+    default Router forRequest(Request request) {
+        return this;
+    }
+
     /** Returns whether a failed member is replaced. If so, requests are retried and streams resumed. */
     default boolean failsOver() {
         return false;

@@ -156,6 +156,7 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout, Obse
     /** The attempts of one request. They follow each other; only {@link #fail} can happen at any time. */
     private final class Operation {
         private final Request request;
+        private final Router attempts;
         private final CompletableFuture<Response> result = new CompletableFuture<>();
         private final Backoff backoff = new Backoff(10, 400);
         private int logins;
@@ -174,6 +175,7 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout, Obse
 
         Operation(Request request) {
             this.request = request;
+            attempts = router.forRequest(request);
         }
 
         CompletableFuture<Response> withDeadline(Duration delay) {
@@ -210,7 +212,7 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout, Obse
                 fail(threads.closedStatus());
             } else if (!result.isDone()) {
                 try {
-                    authenticate(router.route());
+                    authenticate(attempts.route());
                 } catch (RpcException e) {
                     retry(e.status());
                 }
@@ -304,7 +306,7 @@ public record Rpc(Router router, CallbackThreads threads, Duration timeout, Obse
                 lastError = status;
                 long delayMillis = backoff.nextMillis(scheduler().random());
                 threads.schedule(this::route, TimeUnit.MILLISECONDS.toNanos(delayMillis));
-            } else if (!retryable || !router.scheduleRetry(status, this::route)) {
+            } else if (!retryable || !attempts.scheduleRetry(status, this::route)) {
                 fail(status);
             }
         }
