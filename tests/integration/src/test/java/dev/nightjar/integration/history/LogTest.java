@@ -385,9 +385,14 @@ class LogTest {
                     Map.of(),
                     in,
                     new PrintStream(pipe, false, UTF_8),
-                    new PrintStream(err, false, UTF_8),
+                    new PrintStream(err, false, UTF_8) {
+                        @Override
+                        public void flush() {
+                            mayRetry.join(); // a notice precedes each reconnection
+                        }
+                    },
                     System::nanoTime,
-                    _ -> mayRetry.join(),
+                    _ -> {},
                     () -> null,
                     _ -> {});
             String[] arguments = (command + " --command-timeout=60s --endpoints=" + server.endpoint()).split(" ");

@@ -88,6 +88,10 @@ public final class JavaClient implements AutoCloseable {
         return UnsafeByteOperations.unsafeWrap(bytes.asByteBuffer());
     }
 
+    public static dev.nightjar.KeyRange keyRange(KeyRange range) {
+        return new dev.nightjar.KeyRange(bytes(range.key()), bytes(range.end()));
+    }
+
     /** Converts an entry for the printers. */
     public static dev.nightjar.proto.mvccpb.KeyValue message(KeyValue entry) {
         return dev.nightjar.proto.mvccpb.KeyValue.newBuilder()

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.ctl.command.history;
 
+import dev.nightjar.Subscription;
 import dev.nightjar.cli.Moment;
 import dev.nightjar.cli.history.LogFilter;
 import dev.nightjar.cli.history.LogOptions;
@@ -21,7 +22,6 @@ import dev.nightjar.ctl.connection.KeyRange;
 import dev.nightjar.ctl.print.Output;
 import dev.nightjar.ctl.print.OutputFormat;
 import dev.nightjar.proto.v1.LogEntry;
-import dev.nightjar.proto.v1.SubscribeRequest;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.List;
@@ -72,15 +72,12 @@ public final class LogCommand extends CtlCommand {
             if (selection.since().revision() > start.revision() + 1) {
                 throw CtlException.badArguments("--since is a future revision; the current one is " + start.revision());
             }
-            SubscribeRequest.Builder request = SubscribeRequest.newBuilder()
-                    .addRanges(range)
-                    .setChangesAfter(start.revision())
-                    .setTimes(true)
-                    .setAuthors(start.authors())
-                    .setKeysOnly(!selection.diff())
-                    .setPrevKv(selection.diff());
+            Subscription keysAndTimes =
+                    Subscription.of(JavaClient.keyRange(keys)).withTimes();
+            Subscription changes = selection.diff() ? keysAndTimes.withPrevious() : keysAndTimes.withKeysOnly();
             try (JavaClient client = new JavaClient(options, _ -> {})) {
-                new LogFollower(request, filter, printer, console).run(client.rpc());
+                new LogFollower(start.authors() ? changes.withAuthors() : changes, filter, printer, console)
+                        .run(client.rpc(), start.revision());
             }
         }
     }
