@@ -87,7 +87,8 @@ public final class Errors {
     public static String text(Status status) {
         String description = status.getDescription();
         if (description == null || description.isEmpty()) {
-            return status.getCode() + (status.getCause() == null ? "" : ": " + status.getCause());
+            boolean hasCause = status.getCause() != null && cancelReason(status) == null;
+            return status.getCode() + (hasCause ? ": " + status.getCause() : "");
         }
         return isFromProxy(status) ? description.lines().findFirst().orElseThrow() + " from a proxy" : description;
     }

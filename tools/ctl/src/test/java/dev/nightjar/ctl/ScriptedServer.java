@@ -13,6 +13,8 @@ import dev.nightjar.proto.etcdserverpb.KVGrpc;
 import dev.nightjar.proto.etcdserverpb.LeaseGrpc;
 import dev.nightjar.proto.etcdserverpb.MaintenanceGrpc;
 import dev.nightjar.proto.etcdserverpb.WatchGrpc;
+import dev.nightjar.proto.etcdserverpb.WatchRequest;
+import dev.nightjar.proto.etcdserverpb.WatchResponse;
 import dev.nightjar.proto.v1.AdminGrpc;
 import dev.nightjar.proto.v1.SubscriptionGrpc;
 import io.grpc.Grpc;
@@ -52,6 +54,8 @@ final class ScriptedServer implements AutoCloseable {
     private final List<String> requests = new ArrayList<>(); // guarded by this
     private final List<String> peerCertificates = new ArrayList<>(); // guarded by this
     private final Queue<List<String>> responses = new ArrayDeque<>(); // guarded by this
+    private final Queue<Integer> progressRevisions = new ArrayDeque<>(); // guarded by this
+    private boolean oldEtcd; // guarded by this
 
     ScriptedServer() throws IOException {
         this(builder -> {});
@@ -85,6 +89,16 @@ final class ScriptedServer implements AutoCloseable {
         peerCertificates.clear();
         responses.clear();
         responses.addAll(next);
+    }
+
+    /**
+     * Sets the results of the next progress requests. Those are not recorded, because ctl also sends them by itself.
+     *
+     * @param old whether to respond also on a stream without watchers, like etcd before 3.5.8
+     */
+    synchronized void scriptProgress(boolean old, Integer... revisions) {
+        oldEtcd = old;
+        progressRevisions.addAll(List.of(revisions));
     }
 
     /** Returns the subjects of the client certificates presented since the last script was set. */
@@ -158,6 +172,12 @@ final class ScriptedServer implements AutoCloseable {
         return next == null ? List.of("<! UNIMPLEMENTED nothing scripted") : next;
     }
 
+    private synchronized List<String> progress(boolean hasWatcher) {
+        return progressRevisions.isEmpty() || !(hasWatcher || oldEtcd)
+                ? List.of()
+                : List.of("< header { revision: " + progressRevisions.remove() + " } watch_id: -1");
+    }
+
     private static Metadata.Key<String> key(String name) {
         return Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER);
     }
@@ -192,10 +212,25 @@ final class ScriptedServer implements AutoCloseable {
             return new ServerCall.Listener<>() {
                 private boolean open;
                 private boolean ended;
+                private long watchId;
 
                 @Override
                 public void onMessage(Message message) {
-                    for (String line : response(description(message, headers))) {
+                    if (message instanceof WatchRequest request && request.hasCreateRequest()) {
+                        // Unlike etcdctl, ctl chooses the IDs. The scripts show none, so that they fit both.
+                        watchId = request.getCreateRequest().getWatchId();
+                        WatchRequest.Builder withoutId = request.toBuilder();
+                        withoutId.getCreateRequestBuilder().clearWatchId();
+                        respond(response(description(withoutId.build(), headers)));
+                    } else if (message instanceof WatchRequest request) {
+                        respond(request.hasProgressRequest() ? progress(watchId != 0) : List.of());
+                    } else {
+                        respond(response(description(message, headers)));
+                    }
+                }
+
+                private void respond(List<String> lines) {
+                    for (String line : lines) {
                         if (line.startsWith("<! ")) {
                             ended = true;
                             end(call, line.substring(3));
@@ -205,7 +240,11 @@ final class ScriptedServer implements AutoCloseable {
                             open = true;
                             call.sendHeaders(new Metadata());
                         }
-                        call.sendMessage(parse(line.equals("<") ? "" : line.substring(2)));
+                        Message response = parse(line.equals("<") ? "" : line.substring(2));
+                        call.sendMessage(
+                                response instanceof WatchResponse watch && watch.getWatchId() == 0
+                                        ? watch.toBuilder().setWatchId(watchId).build()
+                                        : response);
                     }
                     if (streaming) {
                         call.request(1);

@@ -47,8 +47,8 @@ class WatchInteractiveTest {
     @Test
     void each_line_creates_a_watcher() throws Exception {
         server.script(List.of(
-                List.of("< header { revision: 7 } created: true", event(0, "a", 8)),
-                List.of("< header { revision: 8 } watch_id: 1 created: true", event(1, "b", 9))));
+                List.of("< header { revision: 7 } created: true", event("a", 8)),
+                List.of("< header { revision: 8 } created: true", event("b", 9))));
         CompletableFuture<Integer> exit = ctl.start(input, "--endpoints", endpoint(), "watch", "-i");
 
         type("watch a --prev-kv");
@@ -76,44 +76,73 @@ class WatchInteractiveTest {
     }
 
     @Test
-    void progress_is_requested_and_printed() throws Exception {
+    void progress_is_the_revision_that_every_watcher_has_reached() throws Exception {
         server.script(List.of(
-                List.of("< header { revision: 7 } created: true", event(0, "a", 8)),
-                List.of("< header { revision: 12 } watch_id: -1")));
+                List.of("< header { revision: 7 } created: true", event("a", 8)),
+                List.of("< header { revision: 8 } created: true", event("b", 9))));
         CompletableFuture<Integer> exit = ctl.start(input, "--endpoints", endpoint(), "watch", "-i");
 
         type("progress");
         type("watch a");
         ctl.out.await("v8\n");
+        type("watch b");
+        ctl.out.await("v9\n");
+        server.scriptProgress(false, 13, 12, 12, 12, 12, 12);
         type("progress");
-        ctl.out.await("progress notify: 12\n");
+        ctl.out.await("progress notify: ");
         keyboard.close();
 
         assertThat(exit.get(TIMEOUT_SECONDS, TimeUnit.SECONDS)).isEqualTo(3);
-        assertThat(server.requests().getLast()).startsWith("Watch/Watch [hasleader: true] progress_request");
+        assertThat(ctl.out.text()).isEqualTo("PUT\na\nv8\nPUT\nb\nv9\nprogress notify: 12\n");
+    }
+
+    @Test
+    void progress_of_an_old_etcd_is_neither_printed_nor_resumed_from() throws Exception {
+        String created = "< header { revision: 7 } created: true";
+        String overtaking = "< header { revision: 50 } watch_id: -1";
+        server.scriptProgress(true, 7, 7);
+        // On each stream, the first watcher is replaced by one with progress notifications.
+        server.script(List.of(
+                List.of(created),
+                List.of(created, event("a", 8), overtaking, "<! UNAVAILABLE transport"),
+                List.of(created),
+                List.of(created, event("a", 9)),
+                List.of(entry("a", 8))));
+        CompletableFuture<Integer> exit = ctl.start(input, "--endpoints", endpoint(), "watch", "-i");
+
+        type("watch a");
+        ctl.out.await("v9\n");
+        type("progress");
+        ctl.err.await("progress is not available");
+        keyboard.close();
+
+        assertThat(exit.get(TIMEOUT_SECONDS, TimeUnit.SECONDS)).isEqualTo(3);
+        assertThat(ctl.out.text()).isEqualTo("PUT\na\nv8\nPUT\na\nv9\n");
+        assertThat(server.requests().get(3)).contains("start_revision: 9");
     }
 
     @Test
     void canceled_watcher_does_not_affect_others() throws Exception {
         server.script(List.of(
-                List.of("< header { revision: 7 } created: true"),
-                List.of(
-                        "< header { revision: 7 } watch_id: -1 created: true canceled: true cancel_reason: \"no\"",
-                        event(0, "a", 8))));
+                List.of("< header { revision: 7 } created: true", event("a", 8)),
+                List.of("< header { revision: 8 } watch_id: -1 created: true canceled: true cancel_reason: \"no\"")));
         CompletableFuture<Integer> exit = ctl.start(input, "--endpoints", endpoint(), "watch", "-i");
 
         type("watch a");
-        type("watch b");
         ctl.out.await("PUT\na\nv8\n");
+        type("watch b");
+        ctl.err.await("watch was canceled (no)\n");
+        server.scriptProgress(false, 9, 9, 9);
+        type("progress");
+        ctl.out.await("progress notify: 9\n");
         keyboard.close();
 
         assertThat(exit.get(TIMEOUT_SECONDS, TimeUnit.SECONDS)).isEqualTo(3);
-        assertThat(ctl.err.text()).startsWith("watch was canceled (no)\n");
     }
 
     @Test
     void invalid_commands_are_reported_and_skipped() throws Exception {
-        server.script(List.of(List.of("< header { revision: 7 } created: true", event(0, "a", 8))));
+        server.script(List.of(List.of("< header { revision: 7 } created: true", event("a", 8))));
         CompletableFuture<Integer> exit = ctl.start(input, "--endpoints", endpoint(), "watch", "-i");
 
         type("put a b");
@@ -148,36 +177,30 @@ class WatchInteractiveTest {
     }
 
     @Test
-    void watchers_resume_on_the_next_endpoint() throws Exception {
+    void watcher_resumes_on_the_next_endpoint() throws Exception {
         try (ScriptedServer other = new ScriptedServer()) {
-            server.script(List.of(
-                    List.of("< header { revision: 7 } created: true"),
-                    List.of("< header { revision: 8 } watch_id: 1 created: true", event(1, "b", 9))));
+            server.script(List.of(List.of("< header { revision: 7 } created: true", event("a", 9))));
             other.script(List.of(
-                    List.of("< header { revision: 20 } created: true", event(0, "a", 10)),
-                    List.of("< header { revision: 20 } watch_id: 1 created: true", event(1, "b", 11))));
+                    List.of("< header { revision: 20 } created: true", event("a", 11)), List.of(entry("a", 9))));
             CompletableFuture<Integer> exit = ctl.start(
                     input, "--endpoints", endpoint() + ",127.0.0.1:" + other.port(), "watch", "--interactive");
 
             type("watch a");
-            type("watch b");
             ctl.out.await("v9\n");
             server.close();
             ctl.out.await("v11\n");
             keyboard.close();
 
             assertThat(exit.get(TIMEOUT_SECONDS, TimeUnit.SECONDS)).isEqualTo(3);
-            assertThat(ctl.out.text()).isEqualTo("PUT\nb\nv9\nPUT\na\nv10\nPUT\nb\nv11\n");
+            assertThat(ctl.out.text()).isEqualTo("PUT\na\nv9\nPUT\na\nv11\n");
             assertThat(other.requests())
-                    .containsExactlyInAnyOrder(
-                            "Watch/Watch [hasleader: true] create_request { key: \"a\" start_revision: 8 }",
-                            "Watch/Watch [hasleader: true] create_request { key: \"b\" start_revision: 10 }");
+                    .startsWith("Watch/Watch [hasleader: true] create_request { key: \"a\" start_revision: 10 }");
         }
     }
 
     @Test
     void broken_pipe_ends_the_watch() throws Exception {
-        server.script(List.of(List.of("< header { revision: 7 } created: true", event(0, "a", 8), event(0, "a", 9))));
+        server.script(List.of(List.of("< header { revision: 7 } created: true", event("a", 8), event("a", 9))));
         PrintStream brokenPipe = new PrintStream(new OutputStream() {
             @Override
             public void write(int b) throws IOException {
@@ -211,8 +234,14 @@ class WatchInteractiveTest {
         return "127.0.0.1:" + server.port();
     }
 
-    private static String event(int watcher, String key, int revision) {
-        return "< header { revision: %d } watch_id: %d events { kv { key: \"%s\" mod_revision: %d value: \"v%d\" } }"
-                .formatted(revision, watcher, key, revision, revision);
+    /** Returns the response to the read with which a watcher checks the history before it resumes. */
+    private static String entry(String key, int revision) {
+        return "< header { revision: 20 } kvs { key: \"%s\" mod_revision: %d value: \"v%d\" }"
+                .formatted(key, revision, revision);
+    }
+
+    private static String event(String key, int revision) {
+        return "< header { revision: %d } events { kv { key: \"%s\" mod_revision: %d value: \"v%d\" } }"
+                .formatted(revision, key, revision, revision);
     }
 }

@@ -464,7 +464,7 @@ final class WatchMultiplexer {
 
         @Override
         public boolean wasSent() {
-            return true;
+            return call.wasSent();
         }
 
         @Override

@@ -57,10 +57,13 @@ public final class Subprocess {
             process.getOutputStream().close();
             return process;
         } catch (IOException e) {
-            if (variables.isEmpty() || !TOO_LARGE.matcher(String.valueOf(e.getMessage())).find()) {
+            if (variables.isEmpty()
+                    || !TOO_LARGE.matcher(String.valueOf(e.getMessage())).find()) {
                 throw e;
             }
-            var largest = Collections.max(variables.entrySet(), Comparator.comparingInt(each -> each.getValue().length()));
+            var largest = Collections.max(
+                    variables.entrySet(),
+                    Comparator.comparingInt(each -> each.getValue().length()));
             throw new IOException(
                     "the environment is too large for this system: " + largest.getKey() + " has "
                             + largest.getValue().getBytes(charset).length + " bytes",
@@ -70,7 +73,8 @@ public final class Subprocess {
 
     /** The JDK would substitute question marks. */
     private static void requireEncodable(String name, String text, Charset charset) throws IOException {
-        if (text.contains("\0") || (!Platform.isWindows() && !charset.newEncoder().canEncode(text))) {
+        if (text.contains("\0")
+                || (!Platform.isWindows() && !charset.newEncoder().canEncode(text))) {
             throw new IOException(name + " has characters that cannot be encoded as " + charset);
         }
     }

@@ -4,17 +4,21 @@
  */
 package dev.nightjar.ctl.connection;
 
+import dev.nightjar.Store;
 import dev.nightjar.clientcore.CallbackThreads;
 import dev.nightjar.clientcore.Credentials;
 import dev.nightjar.clientcore.Errors;
 import dev.nightjar.clientcore.Login;
+import dev.nightjar.clientcore.Rpc;
 import dev.nightjar.clientcore.remote.MemberConnection;
+import dev.nightjar.clientcore.store.ResumingWatch;
+import dev.nightjar.clientcore.store.RpcStore;
 import dev.nightjar.proto.etcdserverpb.AuthGrpc;
 import dev.nightjar.proto.etcdserverpb.ClusterGrpc;
 import dev.nightjar.proto.etcdserverpb.KVGrpc;
 import dev.nightjar.proto.etcdserverpb.LeaseGrpc;
 import dev.nightjar.proto.etcdserverpb.MaintenanceGrpc;
-import dev.nightjar.proto.etcdserverpb.WatchGrpc;
+import dev.nightjar.proto.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.proto.v1.AdminGrpc;
 import dev.nightjar.proto.v1.FindRevisionRequest;
 import dev.nightjar.proto.v1.FindRevisionResponse;
@@ -49,7 +53,6 @@ public final class Connection implements AutoCloseable {
 
     private final RpcChannel channel;
     private final Duration commandTimeout;
-    private final Login login;
 
     private Connection(ConnectionOptions options) {
         SSLContext tls = ClientTls.context(options);
@@ -60,7 +63,7 @@ public final class Connection implements AutoCloseable {
                 (endpoint, address) -> new MemberConnection(
                         endpoint.address(tls != null), address, settings(options, tls), THREADS, () -> {}));
         commandTimeout = options.commandTimeout();
-        login = new Login(Objects.requireNonNullElse(options.credentials(), Credentials.NONE));
+        var login = new Login(Objects.requireNonNullElse(options.credentials(), Credentials.NONE));
         channel = new RpcChannel(endpoints, login, THREADS, options.calls());
     }
 
@@ -143,30 +146,15 @@ public final class Connection implements AutoCloseable {
         return withDeadline(AuthGrpc.newBlockingStub(channel));
     }
 
-    /** Returns a Watch stub without a deadline. Its streams fail when the member loses its leader. */
-    public WatchGrpc.WatchStub watch() {
-        return requireLeader(WatchGrpc.newStub(channel).withWaitForReady());
+    /** Returns the Java client's operations on this connection, with the command timeout and the client's exceptions. */
+    public Store store() {
+        return new RpcStore(new Rpc(channel.router(), THREADS, commandTimeout));
     }
 
-    /**
-     * Reauthenticates if a watcher was canceled because of a stale or missing token.
-     *
-     * @return whether the watcher should be created again on a new stream
-     */
-    public boolean tryReauthenticate(String cancelReason) {
-        Status status = Errors.ofCancelReason(cancelReason);
-        try {
-            if (!Errors.isStaleToken(status) || !login.invalidate(token(), status)) {
-                return false;
-            }
-            var _ = token();
-            return true;
-        } catch (StatusRuntimeException e) {
-            if (RpcErrors.isUnavailable(e.getStatus())) {
-                return true; // the next call logs in
-            }
-            throw e;
-        }
+    /** Starts a watcher, which waits for a connection without a deadline. */
+    public ResumingWatch watch(WatchCreateRequest request, Runnable listener) {
+        return ResumingWatch.start(
+                new Rpc(channel.router(), THREADS, Duration.ofNanos(Long.MAX_VALUE)), request, listener);
     }
 
     @Override

@@ -86,6 +86,9 @@ final class RequestRouter implements Router, CallTransport {
 
     @Override
     public boolean scheduleRetry(Status error, Runnable retry) {
+        if (error.equals(Errors.CLIENT_CLOSED)) {
+            return false;
+        }
         if (error.equals(RESOLVING)) {
             var _ = member.whenComplete((_, _) -> retry.run());
             return true;

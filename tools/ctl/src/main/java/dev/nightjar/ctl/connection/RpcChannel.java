@@ -5,17 +5,18 @@
 package dev.nightjar.ctl.connection;
 
 import com.google.common.util.concurrent.MoreExecutors;
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.UnsafeByteOperations;
 import dev.nightjar.clientcore.Call;
+import dev.nightjar.clientcore.CallTransport;
 import dev.nightjar.clientcore.CallbackThreads;
 import dev.nightjar.clientcore.Credentials;
 import dev.nightjar.clientcore.Errors;
 import dev.nightjar.clientcore.Login;
 import dev.nightjar.clientcore.Request;
+import dev.nightjar.clientcore.Router;
 import dev.nightjar.clientcore.Rpc;
 import dev.nightjar.clientcore.RpcException;
 import dev.nightjar.proto.etcdserverpb.AuthGrpc;
@@ -27,8 +28,6 @@ import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -57,7 +56,7 @@ final class RpcChannel extends Channel {
 
     /**
      * The keys and values of a larger response refer to its bytes, because copying takes time and the heap may not hold
-     * them twice. Smaller ones are copied, so that a key from a {@link RangeScanner} does not retain its page.
+     * them twice. Smaller ones are copied, so that a key does not retain its response.
      */
     private static final int MAX_COPIED_BYTES = 16 << 20;
 
@@ -85,6 +84,26 @@ final class RpcChannel extends Channel {
         return "cluster"; // each connection sends that of its endpoint
     }
 
+    /** Returns a router for requests that need no stub. They wait for a connection. */
+    Router router() {
+        return new Router() {
+            @Override
+            public Router forRequest(Request request) {
+                Status tooLarge = settings.checkRequest(request.message().length);
+                return tooLarge == null
+                        ? new RequestRouter(endpoints, login, threads, request.kind(), true)
+                        : () -> {
+                            throw new RpcException(tooLarge, false);
+                        };
+            }
+
+            @Override
+            public CallTransport route() {
+                throw new IllegalStateException("each request has its own router");
+            }
+        };
+    }
+
     /** Returns the token, and logs in if there is none. Fails like a blocking stub. */
     String token(CallOptions options) {
         try {
@@ -104,7 +123,7 @@ final class RpcChannel extends Channel {
         }
     }
 
-    /** Sends the first request of a call. Fails if the first response misses the deadline. */
+    /** Sends the request of a call. Fails if the first response misses the deadline. */
     private CompletableFuture<Rpc.Response> send(
             MethodDescriptor<?, ?> method, Message message, CallOptions options, Login user) {
         Deadline deadline = options.getDeadline();
@@ -145,7 +164,8 @@ final class RpcChannel extends Channel {
                                 ? Request.Kind.IDEMPOTENT
                                 : Request.Kind.WRITE;
             case SERVER_STREAMING -> Request.Kind.STREAM;
-            case BIDI_STREAMING, CLIENT_STREAMING, UNKNOWN -> Request.Kind.BIDI_STREAM;
+            case BIDI_STREAMING, CLIENT_STREAMING, UNKNOWN ->
+                throw new IllegalArgumentException("a call may have only one request: " + method.getFullMethodName());
         };
     }
 
@@ -169,15 +189,10 @@ final class RpcChannel extends Channel {
         private final CallOptions options;
         private final Executor callbacks;
         private final CompletableFuture<Status> aborted = new CompletableFuture<>();
-        private volatile boolean started;
-        private volatile @Nullable Call call;
-
-        /** Requests that wait for the first response, which settles the member. The call is not ready meanwhile. */
-        @GuardedBy("this")
-        private final List<byte[]> unsent = new ArrayList<>();
 
         // Confined to the callbacks. The listener is null after the end.
         private @Nullable Listener<R> listener;
+        private @Nullable Call call;
         private byte @Nullable [] next;
         private long demand;
         private @Nullable Future<?> timer;
@@ -195,17 +210,7 @@ final class RpcChannel extends Channel {
         }
 
         @Override
-        public boolean isReady() {
-            return !started || call != null;
-        }
-
-        @Override
         public void sendMessage(Q message) {
-            if (started) {
-                sendNext(((Message) message).toByteArray());
-                return;
-            }
-            started = true;
             var first = send(method, (Message) message, options, login);
             var _ = aborted.thenRun(() -> first.cancel(false));
             var _ = first.whenComplete((response, failure) -> {
@@ -218,21 +223,9 @@ final class RpcChannel extends Channel {
             });
         }
 
-        private synchronized void sendNext(byte[] request) {
-            if (call == null) {
-                unsent.add(request);
-            } else {
-                call.offer(request);
-            }
-        }
-
         private void onFirstResponse(Rpc.Response response) {
             next = response.message();
-            synchronized (this) {
-                call = response.call();
-                unsent.forEach(response.call()::offer);
-                unsent.clear();
-            }
+            call = response.call();
             if (method.getType() != MethodDescriptor.MethodType.UNARY) {
                 response.call().onChange(() -> callbacks.execute(this::deliver));
                 Deadline deadline = options.getDeadline();
@@ -277,7 +270,7 @@ final class RpcChannel extends Channel {
             }
         }
 
-        /** Does nothing: {@link Rpc} half-closes calls that have one request, and ctl cancels the others. */
+        /** Does nothing: {@link Rpc} half-closes the call. */
         @Override
         public void halfClose() {}
 

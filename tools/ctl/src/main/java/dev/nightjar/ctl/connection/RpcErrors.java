@@ -59,15 +59,6 @@ public final class RpcErrors {
                 || description.contains("exceeds maximum size");
     }
 
-    /** Returns whether a stream failed because of the connection or the server rather than the request. */
-    public static boolean isStreamFailure(Status status) {
-        return switch (status.getCode()) {
-            // CANCELLED comes from a stopping server: ctl never reads from a stream that it has canceled itself.
-            case UNAVAILABLE, INTERNAL, CANCELLED -> true;
-            default -> false;
-        };
-    }
-
     private static String name(Status.Code code) {
         return switch (code) {
             case OK -> "OK";

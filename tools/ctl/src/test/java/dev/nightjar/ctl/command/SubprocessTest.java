@@ -6,13 +6,13 @@ package dev.nightjar.ctl.command;
 
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
+import com.google.protobuf.ByteString;
 import dev.nightjar.cli.text.RawText;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
-import com.google.protobuf.ByteString;
 
 /** Tests the variables that a program cannot receive. */
 @EnabledOnOs({OS.LINUX, OS.MAC})

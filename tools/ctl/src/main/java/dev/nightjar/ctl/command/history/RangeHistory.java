@@ -5,18 +5,23 @@
 package dev.nightjar.ctl.command.history;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.CompactedException;
+import dev.nightjar.NightjarException;
+import dev.nightjar.Op;
 import dev.nightjar.cli.Moment;
 import dev.nightjar.clientcore.Errors;
 import dev.nightjar.ctl.connection.Connection;
 import dev.nightjar.ctl.connection.CtlException;
 import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.ctl.connection.JavaClient;
 import dev.nightjar.ctl.connection.KeyRange;
-import dev.nightjar.ctl.connection.RangeScanner;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import dev.nightjar.proto.mvccpb.KeyValue;
 import io.grpc.StatusRuntimeException;
 import java.util.ArrayDeque;
+import java.util.Collections;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Queue;
@@ -60,16 +65,34 @@ final class RangeHistory {
     }
 
     Keys keysAt(long revision) {
-        Queue<RangeScanner> scanners = new ArrayDeque<>();
-        ranges.forEach(range -> scanners.add(new RangeScanner(this::read, range, revision)));
-        return () -> {
-            for (; !scanners.isEmpty(); scanners.remove()) {
-                KeyValue next = scanners.element().next();
-                if (next != null) {
-                    return next;
+        Queue<KeyRange> unread = new ArrayDeque<>(ranges);
+        return new Keys() {
+            private Iterator<dev.nightjar.KeyValue> entries = Collections.emptyIterator();
+
+            @Override
+            public @Nullable KeyValue next() {
+                if (unread.size() == ranges.size()) {
+                    var _ = isCompacted(revision); // a stub tells a missing connection from a slow server
+                }
+                try {
+                    while (!entries.hasNext() && !unread.isEmpty()) {
+                        Op.Range read = Op.range(JavaClient.keyRange(unread.remove()));
+                        entries = connection
+                                .store()
+                                .scan(read.withRevision(revision))
+                                .iterator();
+                    }
+                    return entries.hasNext() ? JavaClient.message(entries.next()) : null;
+                } catch (CompactedException e) {
+                    throw new CtlException(
+                            ExitCode.ERROR,
+                            "revision %d has been compacted; the oldest available revision is %d"
+                                    .formatted(revision, oldestRevisionAfter(revision)),
+                            e);
+                } catch (NightjarException e) {
+                    throw JavaClient.failure(e);
                 }
             }
-            return null;
         };
     }
 
@@ -98,38 +121,31 @@ final class RangeHistory {
         return one.getValue().equals(other.getValue()) && one.getLease() == other.getLease();
     }
 
-    private RangeResponse read(RangeRequest.Builder request, int maxResponseBytes) {
-        try {
-            return connection.kv().withMaxInboundMessageSize(maxResponseBytes).range(request.build());
-        } catch (StatusRuntimeException e) {
-            if (!Errors.COMPACTED.equals(e.getStatus().getDescription())) {
-                throw e;
-            }
-            throw new CtlException(
-                    ExitCode.ERROR,
-                    "revision %d has been compacted; the oldest available revision is %d"
-                            .formatted(request.getRevision(), oldestRevisionAfter(request.getRevision())),
-                    e);
-        }
-    }
-
     /** Searches, because etcd's error does not name the revision. */
     private long oldestRevisionAfter(long compacted) {
         long low = compacted + 1;
         long high = currentRevision();
         while (low < high) {
             long middle = low + (high - low) / 2;
-            try {
-                var _ = probe(middle);
-                high = middle;
-            } catch (StatusRuntimeException e) {
-                if (!Errors.COMPACTED.equals(e.getStatus().getDescription())) {
-                    throw e;
-                }
+            if (isCompacted(middle)) {
                 low = middle + 1;
+            } else {
+                high = middle;
             }
         }
         return low;
+    }
+
+    private boolean isCompacted(long revision) {
+        try {
+            var _ = probe(revision);
+            return false;
+        } catch (StatusRuntimeException e) {
+            if (!Errors.COMPACTED.equals(e.getStatus().getDescription())) {
+                throw e;
+            }
+            return true;
+        }
     }
 
     private RangeResponse probe(long revision) {

@@ -32,7 +32,8 @@ record WatchProgram(List<String> command) {
     void run(List<Event> events, Console console) {
         for (int i = 0; i < events.size() && !command.isEmpty(); i++) {
             long revision = events.get(i).getKv().getModRevision();
-            boolean continues = i + 1 < events.size() && events.get(i + 1).getKv().getModRevision() == revision;
+            boolean continues =
+                    i + 1 < events.size() && events.get(i + 1).getKv().getModRevision() == revision;
             run(events.get(i), continues ? revision : revision + 1, console);
         }
     }

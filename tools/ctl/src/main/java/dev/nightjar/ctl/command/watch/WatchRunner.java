@@ -4,7 +4,11 @@
  */
 package dev.nightjar.ctl.command.watch;
 
+import com.google.common.util.concurrent.Uninterruptibles;
+import dev.nightjar.CompactedException;
 import dev.nightjar.clientcore.Errors;
+import dev.nightjar.clientcore.RpcException;
+import dev.nightjar.clientcore.store.ResumingWatch;
 import dev.nightjar.ctl.command.CommandLines;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.LineReader;
@@ -16,60 +20,54 @@ import dev.nightjar.ctl.connection.RpcErrors;
 import dev.nightjar.ctl.print.Printer;
 import dev.nightjar.proto.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.proto.etcdserverpb.WatchResponse;
-import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Multiplexes watchers on one stream and prints their events. All state is confined to the command thread; other
- * threads post {@link WatchSignal}s to it.
- *
- * <p>When the stream fails, a new one is opened and each watcher resumes after the last revision it received:
- *
- * <pre>
- *   create at 0  -> created, header 7      next = 8
- *   events 9, 12                           next = 13
- *   stream fails; create at 13 on the new stream, so no event is lost or duplicated
- * </pre>
+ * Prints the responses of some {@link ResumingWatch}es, and executes interactive commands. All state is confined to the
+ * command thread, which other threads wake.
  */
 final class WatchRunner {
 
-    /** Holds one response, one stream end and a few input lines. Producers block when the queue is full. */
-    static final int MAX_QUEUED_SIGNALS = 4;
+    /** The reader of standard input blocks while this many commands wait. */
+    private static final int MAX_QUEUED_COMMANDS = 4;
 
     /** Time without a response after which a notice is printed. */
     private static final long RESPONSE_TIMEOUT_MILLIS = 3_000;
 
-    private static final long MIN_BACKOFF_MILLIS = 100;
-    private static final long MAX_BACKOFF_MILLIS = 3_000;
     private static final WatchResponse CANCELED =
             WatchResponse.newBuilder().setCanceled(true).build();
-    private static final String NO_LEADER = "etcdserver: no leader";
-    private static final String COMPACTED = "etcdserver: mvcc: required revision has been compacted";
+
+    /** A watcher to create. */
+    record WatchTarget(WatchCreateRequest request, WatchProgram program) {}
+
+    private record Watcher(WatchTarget target, ResumingWatch watch) {}
 
     private final Connection connection;
     private final Printer printer;
     private final Console console;
-    private final BlockingQueue<WatchSignal> signals = new ArrayBlockingQueue<>(MAX_QUEUED_SIGNALS);
-    private final Deque<Watcher> pending = new ArrayDeque<>();
-    private final Map<Long, Watcher> active = new HashMap<>();
+    private final Semaphore changed = new Semaphore(0);
+    private final BlockingQueue<Runnable> commands = new ArrayBlockingQueue<>(MAX_QUEUED_COMMANDS);
+    private final List<Watcher> watchers = new ArrayList<>();
     private boolean interactive;
-    private @Nullable WatchRpc stream;
-    private int streamCount;
-    /** Whether the current stream has delivered a response. */
-    private boolean hasResponded;
 
-    private long backoffMillis = MIN_BACKOFF_MILLIS;
+    /** The number of {@code progress} commands without a result. */
+    private long progressCommands;
+
+    private boolean progressRequested;
+
+    /** The responses since the progress request. */
+    private final Map<ResumingWatch, WatchResponse> progress = new HashMap<>();
 
     WatchRunner(Connection connection, Printer printer, Console console) {
         this.connection = connection;
@@ -82,15 +80,24 @@ final class WatchRunner {
         interactive = true;
         Thread.ofVirtual().name("watch-input").start(() -> {
             try {
-                for (String onInputLine = lines.readLine(); onInputLine != null; onInputLine = lines.readLine()) {
-                    signal(new WatchSignal.Line(onInputLine));
+                while (true) {
+                    String line = lines.readLine();
+                    if (line == null) {
+                        throw new CtlException(ExitCode.INVALID_INPUT, "error reading watch request line: EOF");
+                    }
+                    submit(() -> execute(line.strip()));
                 }
-                signal(new WatchSignal.InputFailed(
-                        new CtlException(ExitCode.INVALID_INPUT, "error reading watch request line: EOF")));
             } catch (CtlException e) {
-                signal(new WatchSignal.InputFailed(e));
+                submit(() -> {
+                    throw e;
+                });
             }
         });
+    }
+
+    private void submit(Runnable command) {
+        Uninterruptibles.putUninterruptibly(commands, command);
+        changed.release();
     }
 
     /**
@@ -99,221 +106,128 @@ final class WatchRunner {
      * @throws CtlException when the last watcher is canceled, or when input or output fails
      */
     void run(List<WatchTarget> targets) {
-        pending.addAll(targets.stream().map(Watcher::new).toList());
         try {
-            if (!pending.isEmpty()) {
-                openStream();
-            }
-            while (true) {
-                handle(signals.take());
+            targets.forEach(this::start);
+            for (boolean reportedWait = false; ; ) {
+                changed.drainPermits();
+                List.copyOf(watchers).forEach(this::poll);
+                Runnable command = commands.poll();
+                if (command != null) {
+                    command.run();
+                    changed.release();
+                }
+                boolean waiting =
+                        watchers.stream().anyMatch(watcher -> !watcher.watch().isRegistered());
+                if (!waiting) {
+                    reportedWait = false;
+                    reportProgress();
+                }
+                if (!changed.tryAcquire(RESPONSE_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS) && waiting && !reportedWait) {
+                    reportedWait = true;
+                    console.notice("no response from the server yet; still waiting to start the watch");
+                }
             }
         } catch (InterruptedException e) {
             throw CtlException.interrupted(e);
         } finally {
-            if (stream != null) {
-                stream.cancel();
-            }
+            watchers.forEach(watcher -> watcher.watch().close());
         }
     }
 
-    private void handle(WatchSignal signal) {
-        switch (signal) {
-            case WatchSignal.Received(int number, WatchResponse response) -> {
-                WatchRpc current = stream;
-                if (current != null && current.number() == number) {
-                    backoffMillis = MIN_BACKOFF_MILLIS;
-                    hasResponded = true;
-                    onResponse(response);
-                    current.requestNext();
-                }
-            }
-            case WatchSignal.Ended(int number, Status status) -> {
-                if (stream != null && stream.number() == number) {
-                    onStreamEnded(status);
-                }
-            }
-            case WatchSignal.ResponseTimeout(int number) -> {
-                if (number == streamCount && !hasResponded) {
-                    console.notice("no response from the server yet; still waiting to start the watch");
-                }
-            }
-            case WatchSignal.RetryDue(int number) -> {
-                if (number == streamCount) {
-                    openStream();
-                }
-            }
-            case WatchSignal.Line(String text) -> onInputLine(text.strip());
-            case WatchSignal.InputFailed(CtlException failure) -> throw failure;
-        }
+    private void start(WatchTarget target) {
+        watchers.add(new Watcher(target, connection.watch(target.request(), changed::release)));
     }
 
-    private void onInputLine(String text) {
-        List<String> words = Tokenizer.split(text);
-        String name = words.isEmpty() ? "" : words.getFirst();
-        switch (name) {
+    private void execute(String line) {
+        List<String> words = Tokenizer.split(line);
+        switch (words.isEmpty() ? "" : words.getFirst()) {
             case "watch" -> {
                 WatchCommand command =
                         CommandLines.parse(new WatchCommand(), words.subList(1, words.size()), ExitCode.BAD_ARGUMENTS);
                 WatchTarget target = command.target(console.environment());
-                Watcher watcher;
                 try {
-                    watcher = new Watcher(command.resolve(target, connection, console));
+                    start(command.resolve(target, connection, console));
                 } catch (CtlException | StatusRuntimeException e) {
                     // Like a compacted revision, this leaves the other watchers running.
-                    String reason = e instanceof StatusRuntimeException rpc ? RpcErrors.message(rpc) : e.getMessage();
-                    console.notice("watch was not started (" + reason + ")");
-                    return;
-                }
-                pending.add(watcher);
-                if (stream == null) {
-                    openStream();
-                } else {
-                    stream.create(watcher.request());
+                    console.notice("watch was not started (" + RpcErrors.message(e) + ")");
                 }
             }
-            case "progress" -> {
-                // Without a watcher there is no response, and later requests wait for a stream's first one.
-                if (stream != null && !(active.isEmpty() && pending.isEmpty())) {
-                    stream.requestProgress();
-                }
-            }
-            default -> console.notice("Invalid command: " + text + " (watch and progress supported)");
+            case "progress" -> progressCommands++;
+            default -> console.notice("Invalid command: " + line + " (watch and progress supported)");
         }
     }
 
-    private void onResponse(WatchResponse response) {
-        Watcher watcher = response.getCreated() ? pending.poll() : active.get(response.getWatchId());
-        WatchRpc current = stream;
-        if (response.getCanceled()
-                && watcher != null
-                && current != null
-                && connection.tryReauthenticate(response.getCancelReason())) {
-            active.put(response.getWatchId(), watcher);
-            current.cancel();
-            onStreamEnded(Status.UNAVAILABLE); // the token is bound to the stream, so all watchers need a new one
-        } else if (response.getCanceled()) {
-            active.remove(response.getWatchId());
-            onCanceled(response);
-        } else if (response.getCreated()) {
-            if (watcher != null) {
-                watcher.onCreated(response.getHeader().getRevision());
-                active.put(response.getWatchId(), watcher);
-            }
-        } else if (response.getEventsCount() == 0) {
-            onProgress(response);
-        } else if (watcher != null) {
-            printer.watch(response);
-            watcher.advancePast(
-                    response.getEvents(response.getEventsCount() - 1).getKv().getModRevision());
-            watcher.target.program().run(response.getEventsList(), console);
+    /** Handles at most one response, so that a busy watcher holds up neither the others nor the commands. */
+    private void poll(Watcher watcher) {
+        WatchResponse response;
+        try {
+            response = watcher.watch().poll();
+        } catch (RpcException e) {
+            String reason = Errors.cancelReason(e.status());
+            onCanceled(watcher, CANCELED, Objects.requireNonNullElse(reason, RpcErrors.format(e.status())));
+            return;
+        } catch (CompactedException e) {
+            onCanceled(watcher, CANCELED, String.valueOf(e.getMessage()));
+            return;
+        }
+        if (response == null) {
+            return;
+        }
+        changed.release();
+        WatchResponse printed = response.toBuilder().clearWatchId().build(); // etcdctl prints no IDs
+        if (response.getCanceled() || response.getCompactRevision() != 0) {
+            onCanceled(
+                    watcher,
+                    printed,
+                    response.getCompactRevision() != 0 ? Errors.COMPACTED : response.getCancelReason());
+        } else if (response.getEventsCount() > 0) {
+            printer.watch(printed);
+            watcher.target().program().run(response.getEventsList(), console);
+        } else if (response.getWatchId() == ResumingWatch.REQUESTED_PROGRESS_ID) {
+            progress.put(watcher.watch(), printed);
+        } else if (watcher.target().request().getProgressNotify()) {
+            printProgress(printed);
         }
     }
 
-    private void onProgress(WatchResponse response) {
-        long revision = response.getHeader().getRevision();
-        console.out().print("progress notify: " + revision + "\n");
+    /** Carries out a {@code progress} command. Its result is the revision that every watcher has reached. */
+    private void reportProgress() {
+        List<ResumingWatch> watches = watchers.stream().map(Watcher::watch).toList();
+        if (progressCommands == 0 || watches.isEmpty()) {
+            progressCommands = 0;
+            progressRequested = false;
+        } else if (!watches.stream().allMatch(watch -> watch.call().reportsProgress())) {
+            progressCommands = 0;
+            console.notice("progress is not available: etcd before 3.4.25 or 3.5.8 may report a revision before its"
+                    + " events, and grpc-proxy reports none");
+        } else if (!progressRequested) {
+            progressRequested = true;
+            progress.clear();
+            watches.forEach(watch -> watch.call().requestProgress());
+        } else if (progress.keySet().containsAll(watches)) {
+            printProgress(Collections.min(
+                    progress.values(),
+                    Comparator.comparingLong(response -> response.getHeader().getRevision())));
+            progressCommands--;
+            progressRequested = false;
+            changed.release();
+        }
+    }
+
+    private void printProgress(WatchResponse response) {
+        console.out().print("progress notify: " + response.getHeader().getRevision() + "\n");
         printer.watch(response);
         console.out().flush();
-        Watcher watcher = active.get(response.getWatchId());
-        if (watcher != null) {
-            watcher.advancePast(revision);
-        } else {
-            active.values().forEach(each -> each.advancePast(revision));
-        }
     }
 
-    private void onCanceled(WatchResponse response) {
-        printer.watch(response.getCreated() ? CANCELED : response);
-        String reason = response.getCompactRevision() != 0 ? COMPACTED : response.getCancelReason();
-        reportCancellation(reason);
-    }
-
-    private void reportCancellation(String reason) {
+    private void onCanceled(Watcher watcher, WatchResponse response, String reason) {
+        watcher.watch().close();
+        watchers.remove(watcher);
+        progress.remove(watcher.watch());
+        printer.watch(response);
         console.notice("watch was canceled (" + reason + ")");
-        if (!interactive && active.isEmpty() && pending.isEmpty()) {
+        if (!interactive) {
             throw new CtlException(ExitCode.INTERRUPTED, "watch is canceled by the server");
         }
     }
-
-    private void onStreamEnded(Status status) {
-        List<Watcher> watchers = new ArrayList<>(active.values());
-        watchers.addAll(pending);
-        // Authentication may have been enabled since. If the user is not permitted, the new stream rejects the
-        // watchers.
-        boolean mayLogIn = !active.isEmpty() && Errors.isAuthError(status);
-        active.clear();
-        pending.clear();
-        stream = null;
-        if (mayLogIn || canRetry(status)) {
-            pending.addAll(watchers);
-            scheduleRetry();
-        } else {
-            printer.watch(CANCELED);
-            reportCancellation(RpcErrors.format(status));
-        }
-    }
-
-    private void scheduleRetry() {
-        signalLater(new WatchSignal.RetryDue(streamCount), backoffMillis);
-        backoffMillis = Math.min(backoffMillis * 2, MAX_BACKOFF_MILLIS);
-    }
-
-    private void openStream() {
-        if (stream != null) {
-            return;
-        }
-        streamCount++;
-        hasResponded = false;
-        signalLater(new WatchSignal.ResponseTimeout(streamCount), RESPONSE_TIMEOUT_MILLIS);
-        WatchRpc opened = WatchRpc.open(streamCount, connection.watch(), signals);
-        stream = opened;
-        pending.forEach(watcher -> opened.create(watcher.request()));
-    }
-
-    private static boolean canRetry(Status status) {
-        return RpcErrors.isStreamFailure(status) && !NO_LEADER.equals(status.getDescription());
-    }
-
-    private void signalLater(WatchSignal signal, long millis) {
-        CompletableFuture.delayedExecutor(millis, TimeUnit.MILLISECONDS).execute(() -> signal(signal));
-    }
-
-    /** Posts a signal to the command thread, blocking while the queue is full. */
-    private void signal(WatchSignal signal) {
-        try {
-            signals.put(signal);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
-    }
-
-    /** A watch target and its resume revision, which outlive any one stream. */
-    private static final class Watcher {
-
-        private final WatchTarget target;
-        private long nextRevision;
-
-        Watcher(WatchTarget target) {
-            this.target = target;
-            this.nextRevision = target.request().getStartRevision();
-        }
-
-        /** Returns the create request that starts or resumes this watcher. */
-        WatchCreateRequest request() {
-            return target.request().toBuilder().setStartRevision(nextRevision).build();
-        }
-
-        void onCreated(long storeRevision) {
-            if (nextRevision == 0) {
-                nextRevision = storeRevision + 1;
-            }
-        }
-
-        void advancePast(long revision) {
-            nextRevision = Math.max(nextRevision, revision + 1);
-        }
-    }
-
-    /** A watcher to create. */
-    record WatchTarget(WatchCreateRequest request, WatchProgram program) {}
 }
