@@ -37,11 +37,13 @@ final class Page implements Scan {
     private static final int TARGET_BYTES = 2 << 20;
     private static final int MAX_BYTES = 8 << 20;
     private static final int FIRST_LIMIT = 16;
-    private static final int MAX_LIMIT = 8192;
     private static final int LIMIT_FACTOR = 8;
 
     /** Reading this many entries costs about as much as another request. */
     private static final int SKIPPING_LIMIT = 256;
+
+    /** Lower in a heap below 128 MiB: a page is parsed and converted while the previous one is still in use. */
+    private static final long MAX_LIMIT = Math.min(8192, Runtime.getRuntime().maxMemory() >> 14);
 
     private final Rpc rpc;
     private final Messages messages;
@@ -145,7 +147,7 @@ final class Page implements Scan {
     }
 
     /** Reads the next page, which may be empty. */
-    private Page next(PageRange keys, int maxLimit) {
+    private Page next(PageRange keys, long maxLimit) {
         long size = entries().size();
         long limit = result.more()
                 ? Math.max(1, Math.min(size * TARGET_BYTES / bytes, Math.min(size * LIMIT_FACTOR, maxLimit)))
