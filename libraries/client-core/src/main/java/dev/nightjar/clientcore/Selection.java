@@ -116,7 +116,7 @@ public final class Selection {
                 : range.end();
     }
 
-    public static boolean endsAfter(KeyRange range, Bytes key) {
+    private static boolean endsAfter(KeyRange range, Bytes key) {
         return isUnbounded(range) || endOf(range).compareTo(key) > 0;
     }
 }
