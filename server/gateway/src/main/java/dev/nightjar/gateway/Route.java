@@ -13,6 +13,7 @@ import dev.nightjar.proto.etcdserverpb.MaintenanceGrpc;
 import dev.nightjar.proto.etcdserverpb.WatchGrpc;
 import dev.nightjar.proto.v1.AdminGrpc;
 import dev.nightjar.proto.v1.HistoryGrpc;
+import dev.nightjar.proto.v1.KeysGrpc;
 import dev.nightjar.proto.v1.SubscriptionGrpc;
 import dev.nightjar.proto.v3electionpb.ElectionGrpc;
 import dev.nightjar.proto.v3lockpb.LockGrpc;
@@ -182,6 +183,7 @@ record Route(
         methods.put("/nightjar/v1/admin/standby/promote", AdminGrpc.getPromoteStandbyMethod());
         methods.put("/nightjar/v1/history/revision", HistoryGrpc.getFindRevisionMethod());
         methods.put("/nightjar/v1/history/log", HistoryGrpc.getLogMethod());
+        methods.put("/nightjar/v1/keys/list", KeysGrpc.getListKeysMethod());
         return methods;
     }
 }

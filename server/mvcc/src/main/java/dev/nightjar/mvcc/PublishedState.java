@@ -90,6 +90,11 @@ final class PublishedState {
         return !unpublishedOverflow;
     }
 
+    /** Returns the number of keys that {@link #count} compares with its range. Requires the read lock. */
+    int unpublishedKeys() {
+        return createdKeys.size() + deletedKeys.size();
+    }
+
     /** Returns the number of published keys in [from, end), or {@link #UNKNOWN_COUNT}. Requires the read lock. */
     int count(KeyIndex index, byte[] from, byte @Nullable [] end) {
         if (unpublishedOverflow) {

@@ -31,7 +31,7 @@ public final class CallInterceptor {
     private static final String HAS_LEADER = "hasleader";
     private static final String UNKNOWN_VERSION = "unknown";
 
-    /** The methods that a learner serves. The KV service also rejects linearizable ranges there. */
+    /** The methods that a learner serves. Range and ListKeys themselves reject linearizable requests there. */
     private static final Set<String> LEARNER_METHODS = Set.of(
             "etcdserverpb.KV/Range",
             "etcdserverpb.Maintenance/Status",
@@ -40,10 +40,11 @@ public final class CallInterceptor {
             "nightjar.v1.Admin/DescribeCluster",
             "nightjar.v1.Admin/DescribeStandby",
             "nightjar.v1.Admin/DescribeUsage",
-            "nightjar.v1.Admin/DescribeVersion");
+            "nightjar.v1.Admin/DescribeVersion",
+            "nightjar.v1.Keys/ListKeys");
 
     /**
-     * The methods that return keys, which a corrupt member rejects. The KV service decides on Range and Txn after their read
+     * The methods that return keys, which a corrupt member rejects. Range, Txn and ListKeys decide after their read
      * barrier, so that they observe a disarmed alarm at once.
      */
     private static final Set<String> READ_METHODS = Set.of(

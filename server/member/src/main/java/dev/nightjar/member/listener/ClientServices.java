@@ -23,6 +23,7 @@ import dev.nightjar.proto.etcdserverpb.WatchGrpc;
 import dev.nightjar.proto.health.HealthGrpc;
 import dev.nightjar.proto.v1.AdminGrpc;
 import dev.nightjar.proto.v1.HistoryGrpc;
+import dev.nightjar.proto.v1.KeysGrpc;
 import dev.nightjar.proto.v1.SubscriptionGrpc;
 import dev.nightjar.proto.v3electionpb.ElectionGrpc;
 import dev.nightjar.proto.v3lockpb.LockGrpc;
@@ -46,6 +47,7 @@ import dev.nightjar.services.admin.WatcherListServer;
 import dev.nightjar.services.audit.AuditLog;
 import dev.nightjar.services.auth.AuthServer;
 import dev.nightjar.services.auth.PasswordHasher;
+import dev.nightjar.services.kv.KeysServer;
 import dev.nightjar.services.kv.KvServer;
 import dev.nightjar.services.lease.ElectionServer;
 import dev.nightjar.services.lease.LeaseServer;
@@ -189,6 +191,7 @@ public final class ClientServices {
                 .add(new WatcherListServer(memberId, node.state.watchShards::stats, node.threads.scrapes))
                 .add(new UsageServer(memberId, node.state.store, node.pool, quotaBytes, reads.executor(), maxDelay))
                 .add(new HistoryServer(reads, maxDelay))
+                .add(new KeysServer(reads, raft))
                 .add(new StandbyServer(standby))
                 .handlers();
         handlers.replaceAll(new StandbyInterceptor(registries.standby())::intercept);
@@ -251,6 +254,7 @@ public final class ClientServices {
                 AdminGrpc.getServiceDescriptor(),
                 SubscriptionGrpc.getServiceDescriptor(),
                 HistoryGrpc.getServiceDescriptor(),
+                KeysGrpc.getServiceDescriptor(),
                 HealthGrpc.getServiceDescriptor());
     }
 

@@ -54,6 +54,7 @@ class AuditedMethodsTest {
             "Subscription/Subscribe",
             "History/FindRevision",
             "History/Log",
+            "Keys/ListKeys",
             "Health/Check",
             "Health/Watch");
 

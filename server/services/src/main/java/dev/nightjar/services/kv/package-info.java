@@ -5,6 +5,7 @@
 /**
  * The KV service: Range, RangeStream, Put, DeleteRange, Txn and Compact, with the limits on transactions and on
  * response memory. Start with {@link dev.nightjar.services.kv.KvServer}.
+ * {@link dev.nightjar.services.kv.KeysServer} lists keys as folders.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.services.kv;

@@ -42,6 +42,7 @@ import dev.nightjar.proto.etcdserverpb.StatusRequest;
 import dev.nightjar.proto.etcdserverpb.TxnRequest;
 import dev.nightjar.proto.v1.AdminGrpc;
 import dev.nightjar.proto.v1.HistoryGrpc;
+import dev.nightjar.proto.v1.KeysGrpc;
 import dev.nightjar.proto.v3electionpb.CampaignRequest;
 import dev.nightjar.proto.v3electionpb.ElectionGrpc;
 import dev.nightjar.proto.v3electionpb.LeaderKey;
@@ -103,6 +104,7 @@ class AuthorizationTest {
                     AuthGrpc.getServiceDescriptor(),
                     AdminGrpc.getServiceDescriptor(),
                     HistoryGrpc.getServiceDescriptor(),
+                    KeysGrpc.getServiceDescriptor(),
                     LockGrpc.getServiceDescriptor(),
                     ElectionGrpc.getServiceDescriptor())
             .flatMap(service -> service.getMethods().stream())

@@ -24,6 +24,8 @@ import dev.nightjar.proto.etcdserverpb.MemberPromoteRequest;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.SnapshotRequest;
 import dev.nightjar.proto.etcdserverpb.StatusRequest;
+import dev.nightjar.proto.v1.KeysGrpc;
+import dev.nightjar.proto.v1.ListKeysRequest;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -86,6 +88,13 @@ final class LearnerTest {
                 () -> api.maintenance().hashKV(HashKVRequest.getDefaultInstance()),
                 () -> api.maintenance().alarm(AlarmRequest.getDefaultInstance()))) {
             assertThatThrownBy(call).hasMessageEndingWith(NOT_SUPPORTED);
+        }
+        if (isNightjar) {
+            KeysGrpc.KeysBlockingStub keys = KeysGrpc.newBlockingStub(api.channel());
+            ListKeysRequest.Builder list = ListKeysRequest.newBuilder();
+            assertThatThrownBy(() -> keys.listKeys(list.build())).hasMessageEndingWith(NOT_SUPPORTED);
+            assertThat(keys.listKeys(list.setSerializable(true).build()).getEntriesCount())
+                    .isOne();
         }
         try (WatchCall watch = WatchCall.open(api);
                 KeepAliveCall renewals = KeepAliveCall.open(api)) {

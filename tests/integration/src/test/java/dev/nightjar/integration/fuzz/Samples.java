@@ -22,6 +22,7 @@ import dev.nightjar.proto.etcdserverpb.MaintenanceProto;
 import dev.nightjar.proto.etcdserverpb.WatchProto;
 import dev.nightjar.proto.v1.AdminProto;
 import dev.nightjar.proto.v1.HistoryProto;
+import dev.nightjar.proto.v1.KeysProto;
 import dev.nightjar.proto.v1.SubscriptionProto;
 import dev.nightjar.proto.v3electionpb.ElectionProto;
 import dev.nightjar.proto.v3lockpb.LockProto;
@@ -55,6 +56,7 @@ final class Samples {
                     SubscriptionProto.getDescriptor(),
                     AdminProto.getDescriptor(),
                     HistoryProto.getDescriptor(),
+                    KeysProto.getDescriptor(),
                     HealthProto.getDescriptor(),
                     ServerReflectionProto.getDescriptor())
             .flatMap(file -> file.getServices().stream())
