@@ -25,16 +25,14 @@ async function save(page, name = 'Save') {
   await editor(page).waitFor({ state: 'detached' });
 }
 
-/** Delays the range requests that match a predicate until the returned function is called. */
-async function holdReads(page, predicate) {
+/** Delays the range requests until the returned function is called. */
+async function holdReads(page) {
   let resume;
   const resumed = new Promise((resolve) => {
     resume = resolve;
   });
   await page.route('**/v3/kv/range', async (route) => {
-    if (predicate(route.request().postDataJSON())) {
-      await resumed;
-    }
+    await resumed;
     await route.continue();
   });
   return resume;
@@ -134,7 +132,7 @@ browserTest('a_second_edit_starts_from_the_saved_value', async (page) => {
   await page.goto('#/keys?key=/twice');
   await button(page, 'Edit').click();
   await editor(page).fill('second');
-  const resumeReads = await holdReads(page, () => true);
+  const resumeReads = await holdReads(page);
   await save(page);
   assert.equal(await button(page, 'Edit').count(), 0);
   resumeReads();
@@ -407,8 +405,8 @@ browserTest('many_keys_are_listed_page_by_page', async (page) => {
   await putAll(Array.from({ length: 12_000 }, (_, i) => [`/many/${i < 2000 ? 'a' : 'flat'}/${name(i)}`, '']));
   let requested = 0;
   page.on('request', (request) => {
-    const { limit = Infinity, range_end: end, count_only: countOnly } = request.postDataJSON() ?? {};
-    requested += end && !countOnly ? limit : 0;
+    const { limit = Infinity, start } = request.postDataJSON() ?? {};
+    requested += start ? limit : 0;
   });
 
   await page.goto('#/keys?key=/many/flat/09000');
@@ -425,15 +423,42 @@ browserTest('many_keys_are_listed_page_by_page', async (page) => {
   await row(page, 'Found 9 keys').waitFor();
 });
 
-browserTest('large_subfolders_appear_while_their_page_is_still_loading', async (page) => {
+browserTest('large_subfolders_are_listed_and_counted_in_one_request', async (page) => {
   await putAll(Array.from({ length: 330 }, (_, i) => [`/wide/${i % 3}/${i}`, '']));
-  const resumeReads = await holdReads(page, ({ key }) => key === base64('/wide/10'));
   await page.goto('');
+  const starts = new Set();
+  page.on('request', (request) => {
+    const { prefix, start } = request.postDataJSON() ?? {};
+    if (prefix === base64('/wide/')) {
+      starts.add(start);
+    }
+  });
   await row(page, '/wide/ 330').click();
-  await row(page, '0/ 110').waitFor();
-  await row(page, 'Loading…').waitFor();
-  resumeReads();
   await row(page, '2/ 110').waitFor();
+  assert.deepEqual([...starts], [base64('/wide/')]);
+});
+
+browserTest('a_folder_that_continues_in_the_next_response_is_shown_once', async (page) => {
+  await putAll(['a/1', 'a/2', 'b'].map((name) => [`/split/${name}`, '']));
+  const { promise: resumed, resolve: resume } = Promise.withResolvers();
+  await page.route('**/keys/list', async (route) => {
+    const { start } = route.request().postDataJSON();
+    if (start === base64('/split/')) {
+      const entries = [{ key: base64('/split/a/'), folder: true, count: '1' }];
+      return route.fulfill({ json: { entries, next: base64('/split/a/2') } });
+    }
+    if (start === base64('/split/a/2')) {
+      await resumed;
+    }
+    return route.continue();
+  });
+  await page.goto('');
+  await row(page, '/split/ 3').click();
+  await row(page, 'a/ 1').waitFor();
+  await row(page, 'Loading…').waitFor();
+  resume();
+  await row(page, 'a/ 2').waitFor();
+  await row(page, 'b').waitFor();
 });
 
 browserTest('the_tree_recovers_from_a_burst_of_changes', async (page) => {

@@ -74,6 +74,21 @@ export async function listKeys(ranges, limit, signal) {
   return { keys, leases, more: false };
 }
 
+/**
+ * Returns the first keys and folders under a prefix, considering only the keys of one range.
+ *
+ * @returns {Promise<{children: import('./keys/listing.js').Child[], next: string}>} `next` is the start of the rest of
+ *     the range, or empty
+ */
+export async function listChildren(prefix, part, { depth, limit }, signal) {
+  const { key: start, range_end: end, revision } = bounds(part);
+  const request = { prefix: toBase64(prefix), start, end, revision, depth, limit, counts: true, serializable: true };
+  const { entries = [], next } = await call('/nightjar/v1/keys/list', request, signal);
+  const children = entries.map(({ key, folder = false, count = 0 }) => (
+    { path: fromBase64(key), isFolder: folder, count: Number(count) }));
+  return { children, next: fromBase64(next) };
+}
+
 /** Returns the limit for the next {@link listKeys} of a scan, given the keys of the previous one. */
 export function nextBatchSize(keys) {
   const averageBytes = keys.reduce((sum, key) => sum + key.length, 0) / keys.length;

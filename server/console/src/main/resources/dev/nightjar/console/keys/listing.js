@@ -6,13 +6,11 @@
 /**
  * @file Presents the flat key space as folders, which are the prefixes that end in a slash.
  *
- * Listing a folder counts and skips each large subfolder, so its cost depends on the number of children shown and not
- * on the number of keys below them. Each large subfolder takes a round trip, because the next one is not known before.
+ * The server counts and skips the subfolders, so a page usually takes one request for each range that the user may read.
  */
 
-import { prefixEnd } from '../bytes.js';
 import { intersect, prefixRange } from '../ranges.js';
-import { countKeys, listKeys } from '../store.js';
+import { countKeys, listChildren } from '../store.js';
 
 /** @typedef {{path: string, isFolder: boolean, count?: number}} Child a key, or a subfolder with its number of keys */
 
@@ -21,11 +19,16 @@ const PAGE_SIZE = 100;
 /** Slashes beyond this depth do not start a folder, which bounds the requests and the indentation for one key. */
 const MAX_DEPTH = 16;
 
-/** @returns {Child} the child of a folder that is, or contains, the key */
+/** The depth at which the server lists keys only. */
+const ALL_LEVELS = 2 ** 31 - 1;
+
+const hasSubfolders = (prefix) => prefix.split('/', MAX_DEPTH + 1).length <= MAX_DEPTH;
+
+/** @returns {Child} the child of a folder that is, or contains, the key, by the server's rule */
 export function childOf(prefix, key) {
   // A leading slash belongs to the first folder's name, as in /registry/.
   const slash = key.indexOf('/', prefix.length || 1);
-  return slash < 0 || prefix.split('/', MAX_DEPTH + 1).length > MAX_DEPTH
+  return slash < 0 || !hasSubfolders(prefix)
     ? { path: key, isFolder: false }
     : { path: key.slice(0, slash + 1), isFolder: true };
 }
@@ -42,30 +45,27 @@ export function childOf(prefix, key) {
  */
 export async function listPage(scope, prefix, start, onProgress, signal) {
   const from = (key) => intersect(scope, prefixRange(prefix, key));
+  const depth = hasSubfolders(prefix) ? 1 : ALL_LEVELS;
   const children = [];
-  const readBatch = (key) => listKeys(from(key), PAGE_SIZE + 1, signal);
-  let batch = await readBatch(start);
-  for (;;) {
-    for (const key of batch.keys) {
-      const child = childOf(prefix, key);
+  const parts = from(start);
+  while (parts.length > 0) {
+    const part = parts.shift();
+    const batch = await listChildren(prefix, part, { depth, limit: PAGE_SIZE + 1 - children.length }, signal);
+    for (const child of batch.children) {
       if (child.path === children.at(-1)?.path) {
-        children.at(-1).count++;
+        children.at(-1).count += child.count; // the folder spans several ranges or responses
       } else if (children.length < PAGE_SIZE) {
-        children.push({ ...child, count: 1 });
+        children.push(child);
       } else {
         return { children, next: child.path, remaining: await countKeys(from(child.path), signal) };
       }
     }
-    if (!batch.more) {
-      return { children };
+    if (batch.next) {
+      parts.unshift({ ...part, start: batch.next });
     }
-    const last = children.at(-1);
-    if (last.isFolder) {
-      const count = countKeys(intersect(scope, prefixRange(last.path)), signal);
-      [last.count, batch] = await Promise.all([count, readBatch(prefixEnd(last.path))]);
-    } else {
-      batch = await readBatch(`${last.path}\0`);
+    if (parts.length > 0) {
+      onProgress([...children]);
     }
-    onProgress([...children]);
   }
+  return { children };
 }
