@@ -57,6 +57,39 @@ browserTest('a_watch_resumes_after_a_pause_and_reports_compacted_events', async 
   assert.equal(await page.locator('tbody tr').count(), 500);
 });
 
+browserTest('a_watch_takes_a_pattern_only_if_asked_to', async (page) => {
+  const watch = async (kind, text) => {
+    await page.getByLabel('Select keys by').selectOption(kind);
+    await page.getByRole('textbox', { name: kind }).fill(text);
+    await page.keyboard.press('Enter');
+  };
+  const expectEvents = async (expected) => {
+    await live(page);
+    await putAll(['/glob/*/é', '/glob/a/b/é', '/glob/a/é', '/glob/a/x'].map((key) => [key, '']));
+    await page.locator('tbody tr').first().waitFor();
+    assert.deepEqual((await page.locator('tbody a').allInnerTexts()).sort(), expected);
+  };
+  await page.goto('#/watch');
+  await watch('Prefix', '/glob/*');
+  await expectEvents(['/glob/*/é']);
+
+  await watch('Pattern', '/glob/*/é');
+  await page.waitForURL(/#\/watch\?match=\/glob\/%2A\/%C3%A9$/);
+  await expectEvents(['/glob/*/é', '/glob/a/é']);
+
+  await watch('Pattern', '/**/\\x2a/é');
+  await page.reload();
+  assert.equal(await page.getByLabel('Select keys by').inputValue(), 'pattern');
+  assert.equal(await page.getByRole('textbox', { name: 'Pattern' }).inputValue(), '/**/\\x2a/é');
+  await expectEvents(['/glob/*/é']);
+
+  await watch('Pattern', '/glob/a**');
+  await page.getByText('** must be a whole segment').waitFor();
+  await page.getByText('Rejected', { exact: true }).waitFor();
+  await page.goBack();
+  await live(page);
+});
+
 browserTest('views_recover_from_a_server_restart', async (page) => {
   const watch = await page.context().newPage();
   await watch.goto('#/watch?prefix=/restart');
@@ -127,4 +160,16 @@ browserTest('a_user_browses_what_the_roles_allow_and_keeps_an_edit_when_the_toke
   await logIn(page, 'ada', 'changed');
   await page.getByRole('button', { name: 'Save' }).click();
   await page.locator('.value', { hasText: 'new' }).waitFor();
+});
+
+browserTest('a_pattern_needs_permission_for_its_literal_prefix', async (page) => {
+  const { token } = await call('/v3/auth/authenticate', { name: 'root', password: 'root' });
+  await page.goto('#/watch?match=/team/*/own');
+  await logIn(page, 'ada', 'changed');
+  await page.getByText('This pattern needs read permission for all keys that start with /team/.').waitFor();
+
+  await page.goto('#/watch?match=/team/%5Cx61/o*');
+  await live(page);
+  await put('/team/a/own', 'matched', token);
+  await page.locator('tbody tr', { hasText: 'matched' }).locator('.author', { hasText: 'root' }).waitFor();
 });

@@ -16,6 +16,7 @@ import { session } from './session.js';
 /** The gRPC status codes that the console distinguishes. */
 export const Code = Object.freeze({
   UNKNOWN: 2,
+  INVALID_ARGUMENT: 3,
   PERMISSION_DENIED: 7,
   OUT_OF_RANGE: 11,
   UNAVAILABLE: 14,

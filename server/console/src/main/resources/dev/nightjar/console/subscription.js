@@ -13,23 +13,20 @@ import { apiRangeEnd } from './ranges.js';
 const IDLE_TIMEOUT_MILLIS = 30_000;
 
 /**
- * Yields the `SubscribeResponse` messages for some ranges. Leaving the loop closes the connection.
+ * Yields the `SubscribeResponse` messages for some ranges or patterns. Leaving the loop closes the connection.
  *
  * The sequence ends when the page is hidden: browsers open only six connections to a host, for all tabs together.
  *
- * @param {import('./ranges.js').Range[]} ranges
+ * @param {(import('./ranges.js').Range | {pattern: string})[]} selections a pattern is a byte string
  * @param {object} options query parameters, such as `resume_token`
  * @param {AbortSignal} signal
  * @throws {ApiError} if the stream fails
  */
-export async function* subscribe(ranges, options, signal) {
+export async function* subscribe(selections, options, signal) {
   if (document.hidden) {
     return;
   }
-  const query = [
-    ...ranges.map((range) => `key=${percentEncode(range.start)}&range_end=${percentEncode(apiRangeEnd(range))}`),
-    new URLSearchParams(options),
-  ].join('&');
+  const query = [...selections.map(toParameters), new URLSearchParams(options)].join('&');
   const connection = new AbortController();
   const close = () => connection.abort();
   document.addEventListener('visibilitychange', () => document.hidden && close(), { signal: connection.signal });
@@ -58,6 +55,12 @@ export async function* subscribe(ranges, options, signal) {
     clearTimeout(idleTimer);
     close();
   }
+}
+
+function toParameters(selection) {
+  return selection.pattern === undefined
+    ? `key=${percentEncode(selection.start)}&range_end=${percentEncode(apiRangeEnd(selection))}`
+    : `match=${percentEncode(selection.pattern)}`;
 }
 
 /** Parses Server-Sent Events as this server writes them: with line feeds, and one data line per event. */

@@ -3,10 +3,10 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 
-/** @file The state of the Watch view: the latest events of a prefix, and the token with which to resume. */
+/** @file The state of the Watch view: the latest events of a prefix or pattern, and the token with which to resume. */
 
 import { ApiError, Code } from '../api.js';
-import { abbreviate } from '../bytes.js';
+import { abbreviate, fromHex } from '../bytes.js';
 import { kubernetesPreview, loadSchemaFor } from '../kubernetes/objects.js';
 import { covers, intersect, permittedRanges, prefixRange } from '../ranges.js';
 import { keyHref } from '../router.js';
@@ -45,9 +45,12 @@ export class Tail {
 
   #resumeToken = '';
 
-  /** @param {string} prefix a byte string */
-  constructor(prefix) {
-    this.prefix = prefix;
+  /** @param {{prefix: string, pattern: string}} keys byte strings; a pattern that is not empty replaces the prefix */
+  constructor({ prefix, pattern }) {
+    this.pattern = pattern;
+
+    /** All watched keys start with it. */
+    this.prefix = pattern ? literalPrefix(pattern) : prefix;
   }
 
   clear() {
@@ -63,20 +66,21 @@ export class Tail {
    */
   async follow(onResponse, signal) {
     const { readable, writable } = await permittedRanges(signal);
-    const ranges = intersect(readable, prefixRange(this.prefix));
-    if (ranges.length === 0) {
+    // A pattern cannot be limited to the readable ranges, so the server decides on it as a whole.
+    const ranges = this.pattern ? [prefixRange(this.prefix)] : intersect(readable, prefixRange(this.prefix));
+    if (ranges.length === 0 || readable.length === 0) {
       throw new ApiError({ code: Code.PERMISSION_DENIED, message: 'Your roles do not allow reading this prefix.' });
     }
-    this.isPartial = !covers(readable, prefixRange(this.prefix));
+    this.isPartial = !this.pattern && !covers(readable, prefixRange(this.prefix));
     this.authorsHidden = !ranges.every((range) => covers(writable, range));
-    this.revision ??= await currentRevision(ranges[0].start, signal);
+    this.revision ??= await currentRevision(readable[0].start, signal);
 
     // A large transaction spans several responses, and is sent again as a whole if the stream ends within it.
     let staged = { rows: [], eventCount: 0 };
     const position = { changes_after: this.revision, resume_token: this.#resumeToken };
     const options = { ...position, times: true, authors: !this.authorsHidden };
     let resetReason;
-    for await (const response of subscribe(ranges, options, signal)) {
+    for await (const response of subscribe(this.pattern ? [{ pattern: this.pattern }] : ranges, options, signal)) {
       const events = response.changes?.events ?? [];
       const shown = events.slice(-MAX_ROWS).map(({ kv, ...event }) => ({ ...event, ...toEntry(kv) }));
       await loadSchemaFor(shown.map(({ value }) => value));
@@ -106,6 +110,12 @@ export class Tail {
         + `The list continues after revision ${revision}.`;
     return { gap };
   }
+}
+
+/** Returns the bytes before a pattern's first wildcard. */
+function literalPrefix(pattern) {
+  const [literal] = /^(?:\\.|[^*\\])*/s.exec(pattern);
+  return literal.replace(/\\(?:x([\da-fA-F]{2})|(.))/gs, (_, digits, byte) => byte ?? fromHex(digits));
 }
 
 function latest(older, newer) {

@@ -3,9 +3,10 @@
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
 
-/** @file The Watch view: a live tail of the changes under a prefix, newest first. */
+/** @file The Watch view: a live tail of the changes under a prefix or matching a pattern, newest first. */
 
-import { escapeBytes, unescapeBytes } from '../bytes.js';
+import { Code } from '../api.js';
+import { escapeBytes, fromText, unescapeBytes } from '../bytes.js';
 import { formatSize, plural } from '../format.js';
 import { keyed } from '../lib/directives/keyed.js';
 import { repeat } from '../lib/directives/repeat.js';
@@ -22,7 +23,13 @@ class WatchView extends View {
   #tail;
   #paused = false;
 
-  /** Aborted to pause or to change the prefix. */
+  /** The location that is shown. */
+  #href;
+
+  /** The form's choice, which takes effect when the form is submitted. */
+  #isPattern = false;
+
+  /** Aborted to pause or to change the keys. */
   #following;
   #connected = false;
   #renderTimer;
@@ -33,9 +40,13 @@ class WatchView extends View {
   }
 
   #showRoute() {
-    const prefix = currentRoute().parameters.get('prefix') ?? '';
-    if (prefix !== this.#tail?.prefix) {
-      this.#tail = new Tail(prefix);
+    const { parameters } = currentRoute();
+    const [prefix, pattern] = ['prefix', 'match'].map((name) => parameters.get(name) ?? '');
+    const shown = href('watch', { prefix, match: pattern });
+    if (shown !== this.#href) {
+      this.#href = shown;
+      this.#isPattern = Boolean(pattern);
+      this.#tail = new Tail({ prefix, pattern });
       this.#setPaused(false);
     }
   }
@@ -49,9 +60,17 @@ class WatchView extends View {
     if (!paused) {
       this.#following = new AbortController();
       const signal = AbortSignal.any([this.signal, this.#following.signal]);
-      this.poll(RECONNECT_MILLIS, () => this.#tail.follow(() => this.#onResponse(), signal), signal);
+      this.poll(RECONNECT_MILLIS, () => this.#follow(signal), signal);
     }
     this.update();
+  }
+
+  /** A rejected pattern is not sent again, because each denial would add a line to the audit log. */
+  async #follow(signal) {
+    if (this.#isRejected) {
+      throw this.error;
+    }
+    await this.#tail.follow(() => this.#onResponse(), signal);
   }
 
   #onResponse() {
@@ -65,9 +84,25 @@ class WatchView extends View {
 
   #onSubmit(event) {
     event.preventDefault();
-    location.hash = href('watch', { prefix: unescapeBytes(new FormData(event.target).get('prefix')) });
+    const text = new FormData(event.target).get('keys');
+    // The server resolves the escapes of a pattern, because \x2a is not a wildcard.
+    location.hash = href('watch', this.#isPattern ? { match: fromText(text) || '**' } : { prefix: unescapeBytes(text) });
     this.#showRoute();
+    if (this.#isRejected) {
+      this.#setPaused(false);
+    }
     this.querySelector('.events').focus();
+  }
+
+  #onKindChange({ target }) {
+    this.#isPattern = target.value === 'pattern';
+    this.update();
+  }
+
+  /** True if the server has rejected the pattern. */
+  get #isRejected() {
+    const { code, needsLogin } = this.error ?? {};
+    return Boolean(this.#tail.pattern) && !needsLogin && [Code.INVALID_ARGUMENT, Code.PERMISSION_DENIED].includes(code);
   }
 
   #clear() {
@@ -76,15 +111,22 @@ class WatchView extends View {
   }
 
   render() {
-    const { prefix, eventCount, isPartial, authorsHidden, revision } = this.#tail;
+    const { prefix, pattern, eventCount, isPartial, authorsHidden, revision } = this.#tail;
+    const label = this.#isPattern ? 'Pattern' : 'Prefix';
+    const placeholder = this.#isPattern ? '/jobs/*/status or /config/**/*.json' : 'Prefix (optional)';
     return html`
       <form class="toolbar" @submit=${this.#onSubmit}>
-        <label class="field">
-          ${icon('pulse')}
-          ${keyed(prefix, html`
-            <input name="prefix" class="mono" value=${escapeBytes(prefix)} placeholder="Prefix (optional)"
-                   aria-label="Prefix" aria-keyshortcuts="/" spellcheck="false" autocomplete="off">`)}
-        </label>
+        ${keyed(this.#href, html`
+          <select aria-label="Select keys by" @change=${this.#onKindChange}>
+            <option value="prefix">Prefix</option>
+            <option value="pattern" ?selected=${Boolean(pattern)}>Pattern</option>
+          </select>
+          <label class="field">
+            ${icon('pulse')}
+            <input name="keys" class="mono" value=${pattern ? patternText(pattern) : escapeBytes(prefix)}
+                   placeholder=${placeholder} aria-label=${label} aria-keyshortcuts="/" spellcheck="false"
+                   autocomplete="off">
+          </label>`)}
         <button class="primary">Watch</button>
         <span class="spacer"></span>
         <button type="button" aria-keyshortcuts="p" @click=${() => this.#setPaused(!this.#paused)}>
@@ -107,6 +149,9 @@ class WatchView extends View {
     if (this.#paused) {
       return html`<span class="dot">Paused</span>`;
     }
+    if (this.#isRejected) {
+      return html`<span class="dot warning" title=${this.error.message}>Rejected</span>`;
+    }
     if (this.error) {
       return html`<span class="dot warning" title=${this.error.message}>Reconnecting</span>`;
     }
@@ -114,14 +159,17 @@ class WatchView extends View {
   }
 
   #events() {
-    const { rows, revision, prefix } = this.#tail;
+    const { rows, revision, prefix, pattern } = this.#tail;
+    if (rows.length === 0 && this.#isRejected) {
+      return rejectedState(this.error, prefix);
+    }
     if (rows.length === 0 && this.error) {
       return errorState(this.error);
     }
     if (rows.length === 0) {
       return revision
         ? emptyState('pulse', 'Waiting for changes', html`
-          Puts and deletes under this prefix appear here from now on.
+          Puts and deletes ${pattern ? 'of matching keys' : 'under this prefix'} appear here from now on.
           Earlier changes are in <a href=${href('log', { prefix })}>the log</a>.`)
         : loadingState();
     }
@@ -136,6 +184,18 @@ class WatchView extends View {
         <tbody>${repeat(rows.toReversed(), (row) => row, (row) => (row.gap ? gapRow(row) : eventRow(row)))}</tbody>
       </table>`;
   }
+}
+
+/** Like `escapeBytes`, for a pattern, whose backslashes already are escapes. */
+function patternText(pattern) {
+  return pattern.split('\\').map((part) => escapeBytes(part)).join('\\');
+}
+
+function rejectedState({ code, message }, prefix) {
+  const needed = prefix ? `all keys that start with ${escapeBytes(prefix)}` : 'all keys';
+  return code === Code.PERMISSION_DENIED
+    ? emptyState('lock', 'Permission denied', `This pattern needs read permission for ${needed}.`)
+    : emptyState('alert', 'Invalid pattern', message.replace(/^patterns\[0\]: /, ''));
 }
 
 function eventRow({ type, revision, time, author, label, link, preview, size }) {
