@@ -32,6 +32,7 @@ import dev.nightjar.ctl.command.history.RevertCommand;
 import dev.nightjar.ctl.command.kv.CompactionCommand;
 import dev.nightjar.ctl.command.kv.DelCommand;
 import dev.nightjar.ctl.command.kv.GetCommand;
+import dev.nightjar.ctl.command.kv.LsCommand;
 import dev.nightjar.ctl.command.kv.PutCommand;
 import dev.nightjar.ctl.command.kv.TxnCommand;
 import dev.nightjar.ctl.command.lease.ElectCommand;
@@ -65,6 +66,7 @@ final class RootCommand extends CommandGroup {
     static final List<Map.Entry<String, Class<?>>> COMMANDS = List.of(
             Map.entry("put", PutCommand.class),
             Map.entry("get", GetCommand.class),
+            Map.entry("ls", LsCommand.class),
             Map.entry("del", DelCommand.class),
             Map.entry("txn", TxnCommand.class),
             Map.entry("watch", WatchCommand.class),

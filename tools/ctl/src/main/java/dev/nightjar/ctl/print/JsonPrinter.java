@@ -18,11 +18,13 @@ import dev.nightjar.proto.etcdserverpb.ResponseHeader;
 import dev.nightjar.proto.etcdserverpb.WatchResponse;
 import dev.nightjar.proto.mvccpb.Event;
 import dev.nightjar.proto.v1.DescribeUsageResponse;
+import dev.nightjar.proto.v1.ListEntry;
 import dev.nightjar.proto.v1.ListWatchersResponse;
 import dev.nightjar.proto.v1.SubscribeResponse;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.io.Writer;
+import java.util.Base64;
 import java.util.List;
 import java.util.Set;
 
@@ -41,6 +43,16 @@ final class JsonPrinter extends Printer {
     @Override
     void print(Message response) {
         print(json -> json.message(response));
+    }
+
+    @Override
+    public void listing(List<ListEntry> entries) {
+        for (ListEntry entry : entries) {
+            // An encoder for each line would take most of the time of a large listing.
+            String key = Base64.getEncoder().encodeToString(entry.getKey().toByteArray());
+            output.line("{\"key\":\"" + key + (entry.getFolder() ? "\",\"folder\":true}" : "\"}"));
+        }
+        output.flush();
     }
 
     @Override

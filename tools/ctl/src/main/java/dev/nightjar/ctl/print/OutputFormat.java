@@ -66,6 +66,7 @@ public enum OutputFormat {
         return switch (kind) {
             case KV, LEASE, ALARM, ROLE -> this != TABLE;
             case USER, CLUSTER_CHANGE, STANDBY -> this != TABLE && this != FIELDS;
+            case LISTING -> this == SIMPLE || this == JSON;
             case SUBSCRIPTION -> this != TABLE && this != PROTOBUF;
             case MEMBER_LIST, WATCHERS -> true;
             case USAGE -> this != FIELDS;

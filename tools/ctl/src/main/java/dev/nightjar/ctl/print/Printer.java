@@ -29,6 +29,7 @@ import dev.nightjar.proto.etcdserverpb.WatchResponse;
 import dev.nightjar.proto.v1.AddReplicaResponse;
 import dev.nightjar.proto.v1.DescribeStandbyResponse;
 import dev.nightjar.proto.v1.DescribeUsageResponse;
+import dev.nightjar.proto.v1.ListEntry;
 import dev.nightjar.proto.v1.ListWatchersResponse;
 import dev.nightjar.proto.v1.PromoteStandbyResponse;
 import dev.nightjar.proto.v1.SubscribeResponse;
@@ -47,6 +48,7 @@ public abstract class Printer {
     /** The groups of responses for which a format declares support. */
     public enum Kind {
         KV,
+        LISTING,
         SUBSCRIPTION,
         LEASE,
         ALARM,
@@ -85,6 +87,11 @@ public abstract class Printer {
 
     public void range(RangeResponse response) {
         print(response);
+    }
+
+    /** Prints a part of a listing, one entry per line, and flushes it. */
+    public void listing(List<ListEntry> entries) {
+        throw new UnsupportedOperationException("listing");
     }
 
     public void put(PutResponse response) {

@@ -34,6 +34,7 @@ import dev.nightjar.proto.mvccpb.Event;
 import dev.nightjar.proto.mvccpb.KeyValue;
 import dev.nightjar.proto.v1.AddReplicaResponse;
 import dev.nightjar.proto.v1.DescribeStandbyResponse;
+import dev.nightjar.proto.v1.ListEntry;
 import dev.nightjar.proto.v1.MemberInfo;
 import dev.nightjar.proto.v1.PromoteStandbyResponse;
 import dev.nightjar.proto.v1.SubscribeResponse;
@@ -63,6 +64,12 @@ public final class SimplePrinter extends Printer {
     @Override
     public void range(RangeResponse response) {
         response.getKvsList().forEach(kv -> keyValue(kv, valuesOnly));
+    }
+
+    @Override
+    public void listing(List<ListEntry> entries) {
+        entries.forEach(entry -> output.line(bytes(entry.getKey())));
+        output.flush();
     }
 
     @Override
