@@ -38,7 +38,7 @@ import dev.nightjar.ctl.command.kv.TxnCommand;
 import dev.nightjar.ctl.command.lease.ElectCommand;
 import dev.nightjar.ctl.command.lease.LeaseCommands;
 import dev.nightjar.ctl.command.lease.LockCommand;
-import dev.nightjar.ctl.command.watch.SubscribeCommand;
+import dev.nightjar.ctl.command.subscribe.SubscribeCommand;
 import dev.nightjar.ctl.command.watch.WatchCommand;
 import dev.nightjar.ctl.command.watch.WatchersCommand;
 import java.util.HashMap;
