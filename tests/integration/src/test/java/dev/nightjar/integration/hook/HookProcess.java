@@ -30,7 +30,8 @@ final class HookProcess implements AutoCloseable {
     private Process process;
 
     HookProcess(Path directory, String endpoints, String... arguments) throws IOException {
-        List<String> command = new ArrayList<>(List.of(Installation.script(), "ctl", "--endpoints=" + endpoints, "subscribe"));
+        List<String> command =
+                new ArrayList<>(List.of(Installation.script(), "ctl", "--endpoints=" + endpoints, "subscribe"));
         command.addAll(List.of(arguments));
         log = Files.createTempFile(directory, "hook", ".log");
         builder = new ProcessBuilder(command)
@@ -63,7 +64,10 @@ final class HookProcess implements AutoCloseable {
     }
 
     int awaitExit() {
-        return process.onExit().orTimeout(TIMEOUT.toSeconds(), TimeUnit.SECONDS).join().exitValue();
+        return process.onExit()
+                .orTimeout(TIMEOUT.toSeconds(), TimeUnit.SECONDS)
+                .join()
+                .exitValue();
     }
 
     /** Returns the output and the errors of all runs. */

@@ -48,7 +48,8 @@ class HookProcessTest {
     @Test
     void next_hook_waits_for_an_orphan_and_a_stopped_run_is_repeated() throws IOException {
         api.put("a", "$(echo 1)");
-        String program = "trap 'echo stopped; exit 0' TERM; cat; echo running; until rm go 2>/dev/null; do sleep 0.05; done; echo done";
+        String program =
+                "trap 'echo stopped; exit 0' TERM; cat; echo running; until rm go 2>/dev/null; do sleep 0.05; done; echo done";
         try (HookProcess hook = hook("a", "--state-file=state", "--", "sh", "-c", program)) {
             hook.awaitOutput("running");
             try (HookProcess second = hook("b", "--state-file=state")) {

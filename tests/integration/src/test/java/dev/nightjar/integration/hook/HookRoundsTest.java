@@ -9,18 +9,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
-import dev.nightjar.integration.driver.OnEveryServer;
-import dev.nightjar.integration.driver.ClusterSize;
-import dev.nightjar.integration.backup.Snapshots;
-import java.util.concurrent.locks.LockSupport;
 import com.google.protobuf.ByteString;
+import dev.nightjar.integration.backup.Snapshots;
 import dev.nightjar.integration.driver.ApiClient;
 import dev.nightjar.integration.driver.Await;
 import dev.nightjar.integration.driver.Cluster;
+import dev.nightjar.integration.driver.ClusterSize;
 import dev.nightjar.integration.driver.Commands;
 import dev.nightjar.integration.driver.EtcdBinaries;
 import dev.nightjar.integration.driver.FreshServer;
 import dev.nightjar.integration.driver.Installation;
+import dev.nightjar.integration.driver.OnEveryServer;
 import dev.nightjar.integration.driver.Seeds;
 import dev.nightjar.integration.driver.ServerKind;
 import dev.nightjar.proto.etcdserverpb.TxnRequest;
@@ -39,6 +38,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -83,7 +83,8 @@ class HookRoundsTest {
 
     private final long seed = Seeds.seed();
     private final RandomGenerator random = Seeds.generator(seed, 0);
-    private final NavigableMap<Integer, Version> versions = new ConcurrentSkipListMap<>(Map.of(0, new Version(0, Map.of())));
+    private final NavigableMap<Integer, Version> versions =
+            new ConcurrentSkipListMap<>(Map.of(0, new Version(0, Map.of())));
     private final ServerKind kind;
     private final Path directory;
     private final Cluster cluster;
@@ -110,12 +111,25 @@ class HookRoundsTest {
     @Test
     void every_change_arrives_in_order_and_readers_see_whole_revisions() throws Exception {
         write(3);
-        String endpoints = IntStream.range(0, 3).mapToObj(i -> cluster.server(i).endpoint()).collect(Collectors.joining(","));
-        hooks.add(new HookProcess(directory, endpoints, "--prefix=app/", "--state-file=stream.state", "--", "sh", "-c", STREAM_PROGRAM));
-        hooks.add(new HookProcess(directory, endpoints, "--prefix=app/", "--state-file=out.state", "--into=out", "--", "sh", "-c", DIRECTORY_PROGRAM));
+        String endpoints = IntStream.range(0, 3)
+                .mapToObj(i -> cluster.server(i).endpoint())
+                .collect(Collectors.joining(","));
+        hooks.add(new HookProcess(
+                directory, endpoints, "--prefix=app/", "--state-file=stream.state", "--", "sh", "-c", STREAM_PROGRAM));
+        hooks.add(new HookProcess(
+                directory,
+                endpoints,
+                "--prefix=app/",
+                "--state-file=out.state",
+                "--into=out",
+                "--",
+                "sh",
+                "-c",
+                DIRECTORY_PROGRAM));
         awaitHooks();
         AtomicBoolean reading = new AtomicBoolean(true);
-        CompletableFuture<Integer> reads = CompletableFuture.supplyAsync(() -> readWhile(reading), Thread.ofPlatform().daemon()::start);
+        CompletableFuture<Integer> reads = CompletableFuture.supplyAsync(
+                () -> readWhile(reading), Thread.ofPlatform().daemon()::start);
         List<Fault> faults = new ArrayList<>(List.of(Fault.values()));
         Collections.shuffle(faults, random);
         try {
@@ -128,7 +142,8 @@ class HookRoundsTest {
                 assertThat(checkRuns() > resetsBefore)
                         .as("a reset in round %d, %s", round, fault)
                         .isEqualTo(fault == Fault.COMPACTION || fault == Fault.RESTORE);
-                assertThat(files(directory.resolve("out"))).isEqualTo(version(head).keys());
+                assertThat(files(directory.resolve("out")))
+                        .isEqualTo(version(head).keys());
             }
         } catch (AssertionError | RuntimeException e) {
             throw new AssertionError("see " + directory + "; " + Seeds.replayCommand(HookRoundsTest.class, seed), e);
@@ -138,7 +153,12 @@ class HookRoundsTest {
         assertThat(reads.join()).isPositive();
         hooks.forEach(hook -> assertThat(hook.terminate()).isZero());
         assertThat(hooks.getLast().output()).doesNotContain("repairing", "moved");
-        assertThat(HookProcess.read(directory.resolve("reloads")).lines().map(Integer::valueOf).filter(serial -> !restored.contains(serial)).toList()).isSorted();
+        assertThat(HookProcess.read(directory.resolve("reloads"))
+                        .lines()
+                        .map(Integer::valueOf)
+                        .filter(serial -> !restored.contains(serial))
+                        .toList())
+                .isSorted();
         cluster.close();
         FreshServer.deleteTree(directory);
     }
@@ -173,17 +193,27 @@ class HookRoundsTest {
         int saved = head;
         restored.add(saved);
         write(5);
-        String members = IntStream.range(0, 3).mapToObj(i -> "m" + i + "=" + cluster.peerUrl(i)).collect(Collectors.joining(","));
+        String members = IntStream.range(0, 3)
+                .mapToObj(i -> "m" + i + "=" + cluster.peerUrl(i))
+                .collect(Collectors.joining(","));
         IntStream.range(0, 3).forEach(i -> cluster.server(i).kill());
         for (int i = 0; i < 3; i++) {
             Path data = cluster.server(i).dataDirectory();
             FreshServer.deleteTree(data);
             List<String> command = new ArrayList<>(List.of(
                     kind.isEtcd() ? EtcdBinaries.etcdutl().toString() : Installation.script(),
-                    "snapshot", "restore", snapshot.toString(), "--data-dir=" + data, "--name=m" + i,
-                    "--initial-cluster=" + members, "--initial-advertise-peer-urls=" + cluster.peerUrl(i)));
+                    "snapshot",
+                    "restore",
+                    snapshot.toString(),
+                    "--data-dir=" + data,
+                    "--name=m" + i,
+                    "--initial-cluster=" + members,
+                    "--initial-advertise-peer-urls=" + cluster.peerUrl(i)));
             // Nightjar reuses the revisions here, which a client of etcd cannot always detect.
-            command.addAll(kind.isEtcd() ? List.of("--bump-revision=" + 1000 * restored.size(), "--mark-compacted") : List.of("--bump-revision=0"));
+            command.addAll(
+                    kind.isEtcd()
+                            ? List.of("--bump-revision=" + 1000 * restored.size(), "--mark-compacted")
+                            : List.of("--bump-revision=0"));
             var _ = Commands.run(directory, HookProcess.TIMEOUT, command);
         }
         cluster.startAll();
@@ -195,7 +225,10 @@ class HookRoundsTest {
         for (HookProcess hook : hooks) {
             write(1);
             Path witness = directory.resolve(hook == hooks.getFirst() ? "runs" : "out/serial");
-            hook.await("serial " + head, () -> HookProcess.read(witness).contains(hook == hooks.getFirst() ? "\"" + head + "\"" : "" + head));
+            hook.await(
+                    "serial " + head,
+                    () -> HookProcess.read(witness)
+                            .contains(hook == hooks.getFirst() ? "\"" + head + "\"" : "" + head));
             write(random.nextInt(8));
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(random.nextInt(400)));
             hook.kill();
@@ -224,10 +257,14 @@ class HookRoundsTest {
             for (String name : List.of(SERIAL, "a/" + random.nextInt(5), "b/" + random.nextInt(3) + "/c")) {
                 if (name.equals(SERIAL) || random.nextInt(3) > 0) {
                     keys.put(name, Integer.toString(serial));
-                    txn.addSuccessBuilder().setRequestPut(ApiClient.putRequest("app/" + name, ByteString.copyFromUtf8(Integer.toString(serial))));
+                    txn.addSuccessBuilder()
+                            .setRequestPut(ApiClient.putRequest(
+                                    "app/" + name, ByteString.copyFromUtf8(Integer.toString(serial))));
                 } else {
                     keys.remove(name);
-                    txn.addSuccessBuilder().getRequestDeleteRangeBuilder().setKey(ByteString.copyFromUtf8("app/" + name));
+                    txn.addSuccessBuilder()
+                            .getRequestDeleteRangeBuilder()
+                            .setKey(ByteString.copyFromUtf8("app/" + name));
                 }
             }
             versions.put(serial, new Version(head, keys));
@@ -237,11 +274,18 @@ class HookRoundsTest {
     }
 
     private void awaitHooks() {
-        hooks.getFirst().await("the input up to " + head, () -> isSaved("stream.state")
-                && HookProcess.read(directory.resolve("runs")).contains("\"" + head + "\"")
-                && HookProcess.read(directory.resolve("runs")).endsWith("succeeded\n"));
-        hooks.getLast().await("the reload for " + head, () -> isSaved("out.state")
-                && HookProcess.read(directory.resolve("reloads")).endsWith(head + "\n"));
+        hooks.getFirst()
+                .await(
+                        "the input up to " + head,
+                        () -> isSaved("stream.state")
+                                && HookProcess.read(directory.resolve("runs")).contains("\"" + head + "\"")
+                                && HookProcess.read(directory.resolve("runs")).endsWith("succeeded\n"));
+        hooks.getLast()
+                .await(
+                        "the reload for " + head,
+                        () -> isSaved("out.state")
+                                && HookProcess.read(directory.resolve("reloads"))
+                                        .endsWith(head + "\n"));
     }
 
     private boolean isSaved(String stateFile) {
@@ -282,8 +326,13 @@ class HookRoundsTest {
                 }
                 default -> {
                     Version version = version(serial(apply(json, new TreeMap<>())));
-                    assertThat(last < 0 ? handled : List.of(last)).as("no gap before %s", line).contains(version.parent());
-                    assertThat(apply(json, new TreeMap<>(version(version.parent()).keys()))).isEqualTo(version.keys());
+                    assertThat(last < 0 ? handled : List.of(last))
+                            .as("no gap before %s", line)
+                            .contains(version.parent());
+                    assertThat(apply(
+                                    json,
+                                    new TreeMap<>(version(version.parent()).keys())))
+                            .isEqualTo(version.keys());
                     last = serial(version.keys());
                 }
             }

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.ctl.command.subscribe;
 
-
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.proto.v1.SubscribeResponse;
 import java.io.Closeable;

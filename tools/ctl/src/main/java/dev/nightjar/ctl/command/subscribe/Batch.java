@@ -4,7 +4,6 @@
  */
 package dev.nightjar.ctl.command.subscribe;
 
-
 import dev.nightjar.proto.v1.SubscribeResponse;
 import java.io.Closeable;
 import java.io.IOException;

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.ctl.command.subscribe;
 
-
 import dev.nightjar.Subscription;
 import dev.nightjar.SubscriptionMessage;
 import dev.nightjar.UnavailableException;
@@ -95,7 +94,9 @@ final class Feed implements AutoCloseable {
         boolean probing = !newest.equals(token);
         while (!closed) {
             Receiver receiver = new Receiver(probing);
-            client.store().subscribe(subscription.withResumeToken(probing ? newest : token)).subscribe(receiver);
+            client.store()
+                    .subscribe(subscription.withResumeToken(probing ? newest : token))
+                    .subscribe(receiver);
             Optional<RuntimeException> error = receiver.end.join();
             probing &= !receiver.started;
             if (error.isEmpty() || closed) {
@@ -123,7 +124,8 @@ final class Feed implements AutoCloseable {
                 .setResumeToken(message.resumeToken());
         switch (message) {
             case SubscriptionMessage.Reset reset ->
-                response.getResetBuilder().setReason(Reset.Reason.valueOf(reset.reason().name()));
+                response.getResetBuilder()
+                        .setReason(Reset.Reason.valueOf(reset.reason().name()));
             case SubscriptionMessage.SnapshotChunk chunk ->
                 chunk.entries().forEach(entry -> response.getSnapshotBuilder().addKvs(message(entry)));
             case SubscriptionMessage.Synced _ -> response.getSyncedBuilder();

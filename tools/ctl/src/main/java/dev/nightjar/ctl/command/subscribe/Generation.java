@@ -4,11 +4,11 @@
  */
 package dev.nightjar.ctl.command.subscribe;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static java.nio.file.StandardOpenOption.CREATE_NEW;
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import com.google.protobuf.ByteString;
@@ -310,7 +310,8 @@ final class Generation {
             if (attributes.isDirectory()) {
                 modes.setOnDirectory(entry);
             } else {
-                visibleDigest += attributes.isRegularFile() ? hash(FileNames.flatten(files.relativize(entry)), entry) : FOREIGN;
+                visibleDigest +=
+                        attributes.isRegularFile() ? hash(FileNames.flatten(files.relativize(entry)), entry) : FOREIGN;
             }
         });
         Entries.walk(root.resolve(SHADOWED), (entry, attributes) -> {

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.ctl.command.subscribe;
 
-
 import dev.nightjar.Subscription;
 import dev.nightjar.clientcore.Backoff;
 import dev.nightjar.ctl.command.Console;
@@ -61,7 +60,12 @@ final class Hook implements Closeable {
     private long retryAtNanos;
     private long savedAtNanos;
 
-    Hook(@Nullable Program program, @Nullable StateFile state, @Nullable KeyDirectory directory, boolean keysOnly, Console console)
+    Hook(
+            @Nullable Program program,
+            @Nullable StateFile state,
+            @Nullable KeyDirectory directory,
+            boolean keysOnly,
+            Console console)
             throws IOException {
         this.program = program;
         this.state = state;
@@ -80,7 +84,7 @@ final class Hook implements Closeable {
         backlog = new Backlog(spools, Backlog.MAX_BYTES);
         input = new Spool(spools);
         lines = new JsonLines(input.output(), keysOnly);
-        savedAtNanos = now();
+        savedAtNanos = now() - IDLE_SAVE_INTERVAL.toNanos();
     }
 
     /** Makes {@link #run} end the program and return. Thread-safe. */
@@ -115,7 +119,8 @@ final class Hook implements Closeable {
     private boolean awaitOrphans() throws IOException {
         for (HookLock lock : locks) {
             OptionalLong orphan = lock.findOrphan();
-            orphan.ifPresent(pid -> console.notice("waiting for process " + pid + ", the program of a hook that was killed"));
+            orphan.ifPresent(
+                    pid -> console.notice("waiting for process " + pid + ", the program of a hook that was killed"));
             while (orphan.isPresent()) {
                 if (stop.isDone()) {
                     return false;
@@ -156,7 +161,8 @@ final class Hook implements Closeable {
         switch (response.getReset().getReason()) {
             case COMPACTED -> console.notice("reset: the changes since the last position have been compacted");
             case DIVERGED ->
-                console.notice("reset: the last position is for other keys or options, another cluster, or from before a restore");
+                console.notice(
+                        "reset: the last position is for other keys or options, another cluster, or from before a restore");
             case INITIAL, REASON_UNSPECIFIED, UNRECOGNIZED -> {}
         }
     }
@@ -196,8 +202,13 @@ final class Hook implements Closeable {
             failures++;
             long delayMillis = backoff.nextMillis(random);
             retryAtNanos = now() + TimeUnit.MILLISECONDS.toNanos(delayMillis);
-            console.notice(String.format(Locale.ROOT,
-                    "%s failed (%s) at attempt %d; retrying in %.1fs", handler.name(), failure, failures, delayMillis / 1e3));
+            console.notice(String.format(
+                    Locale.ROOT,
+                    "%s failed (%s) at attempt %d; retrying in %.1fs",
+                    handler.name(),
+                    failure,
+                    failures,
+                    delayMillis / 1e3));
         }
         return failure == null;
     }

@@ -4,11 +4,11 @@
  */
 package dev.nightjar.ctl.command.subscribe;
 
-import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
-import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import dev.nightjar.ctl.connection.CtlException;
@@ -93,7 +93,10 @@ final class HookLock implements Closeable {
         if (!Files.exists(inputFile)) {
             return OptionalLong.empty();
         }
-        return ProcessHandle.allProcesses().mapToLong(ProcessHandle::pid).filter(this::readsInput).findFirst();
+        return ProcessHandle.allProcesses()
+                .mapToLong(ProcessHandle::pid)
+                .filter(this::readsInput)
+                .findFirst();
     }
 
     private boolean readsInput(long pid) {
@@ -119,7 +122,8 @@ final class HookLock implements Closeable {
             Path boot = PROC.resolve("sys/kernel/random/boot_id");
             return fields[0].equals("Z")
                     ? ""
-                    : pid + " " + fields[START_TIME_FIELD] + (Files.exists(boot) ? " " + Files.readString(boot).strip() : "");
+                    : pid + " " + fields[START_TIME_FIELD]
+                            + (Files.exists(boot) ? " " + Files.readString(boot).strip() : "");
         } catch (IOException _) {
             return "";
         }

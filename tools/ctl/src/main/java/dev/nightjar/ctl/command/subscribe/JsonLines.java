@@ -66,7 +66,9 @@ final class JsonLines implements Batch.Visitor {
                 json.append(',');
             } else {
                 endTransaction(json);
-                json.append("{\"type\":\"transaction\",\"revision\":").append(revision).append(",\"events\":[");
+                json.append("{\"type\":\"transaction\",\"revision\":")
+                        .append(revision)
+                        .append(",\"events\":[");
                 openRevision = revision;
             }
             event(event, json);
@@ -106,7 +108,9 @@ final class JsonLines implements Batch.Visitor {
         json.append(",\"mod_revision\":").append(entry.getModRevision());
         json.append(",\"version\":").append(entry.getVersion());
         if (entry.getLease() != 0) { // as text, because many parsers round numbers of this size
-            json.append(",\"lease\":\"").append(HexFormat.of().toHexDigits(entry.getLease())).append('"');
+            json.append(",\"lease\":\"")
+                    .append(HexFormat.of().toHexDigits(entry.getLease()))
+                    .append('"');
         }
     }
 

@@ -4,9 +4,9 @@
  */
 package dev.nightjar.ctl.command.subscribe;
 
+import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static java.nio.file.StandardOpenOption.CREATE;
-import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import com.google.protobuf.ByteString;
@@ -150,7 +150,8 @@ final class KeyDirectory implements Closeable {
 
     private static CtlException foreign(Path path) {
         return new CtlException(
-                ExitCode.ERROR, path + " was not created by --into, which needs this name; move it or use another directory");
+                ExitCode.ERROR,
+                path + " was not created by --into, which needs this name; move it or use another directory");
     }
 
     /** Returns the generation that {@code ..data} refers to, or null if there is no such link. */
@@ -162,7 +163,8 @@ final class KeyDirectory implements Closeable {
         }
         Path target = kind == Entries.Kind.LINK ? Files.readSymbolicLink(link) : link;
         if (!target.toString()
-                .matches(Pattern.quote(FileNames.PRIVATE) + "/" + Generation.NAME_PREFIX + "\\w+/" + Generation.FILES)) {
+                .matches(
+                        Pattern.quote(FileNames.PRIVATE) + "/" + Generation.NAME_PREFIX + "\\w+/" + Generation.FILES)) {
             throw foreign(link);
         }
         return directory.resolve(target.subpath(0, 2));
@@ -189,7 +191,8 @@ final class KeyDirectory implements Closeable {
             justVerified = true;
             drifted = recorded == null;
             if (drifted) {
-                console.notice("the files in " + directory + " or their mode have changed; repairing them from a snapshot");
+                console.notice(
+                        "the files in " + directory + " or their mode have changed; repairing them from a snapshot");
             }
         }
         adoptOtherGenerations();
@@ -221,7 +224,11 @@ final class KeyDirectory implements Closeable {
                 continue;
             }
             Generation other = new Generation(root, modes, this::evict);
-            if (evictForeignFiles(other) && spare == null && published != null && !drifted && other.isSameAs(published)) {
+            if (evictForeignFiles(other)
+                    && spare == null
+                    && published != null
+                    && !drifted
+                    && other.isSameAs(published)) {
                 spare = other;
                 spareState = SpareState.READY;
             } else {
@@ -324,7 +331,8 @@ final class KeyDirectory implements Closeable {
     }
 
     private void awaitReaders() {
-        long remainingNanos = publishedAtNanos + READER_GRACE.toNanos() - console.nanoTime().getAsLong();
+        long remainingNanos =
+                publishedAtNanos + READER_GRACE.toNanos() - console.nanoTime().getAsLong();
         if (remainingNanos > 0) {
             console.pause().accept(Duration.ofNanos(remainingNanos));
         }
@@ -373,7 +381,8 @@ final class KeyDirectory implements Closeable {
         Entries.walk(generation.files(), (entry, attributes) -> {
             Path name = generation.files().relativize(entry);
             if (!attributes.isDirectory()
-                    && !(attributes.isRegularFile() && (links.contains(name) || (published != null && published.hasFile(name))))) {
+                    && !(attributes.isRegularFile()
+                            && (links.contains(name) || (published != null && published.hasFile(name))))) {
                 evict(entry);
             }
         });
@@ -388,7 +397,8 @@ final class KeyDirectory implements Closeable {
 
     private void markUnacknowledged() throws IOException {
         if (!unacknowledged) {
-            OwnerOnlyFiles.open(unacknowledgedFile, CREATE, WRITE, NOFOLLOW_LINKS).close();
+            OwnerOnlyFiles.open(unacknowledgedFile, CREATE, WRITE, NOFOLLOW_LINKS)
+                    .close();
             Entries.syncDirectory(own);
             unacknowledged = true;
         }
@@ -449,7 +459,9 @@ final class KeyDirectory implements Closeable {
             for (Event event : response.getChanges().getEventsList()) {
                 KeyValue entry = event.getKv();
                 if (isSnapshot || entry.getModRevision() > position.revision()) {
-                    collect(entry.getKey(), event.getType() == Event.Type.PUT ? Optional.of(entry.getValue()) : Optional.empty());
+                    collect(
+                            entry.getKey(),
+                            event.getType() == Event.Type.PUT ? Optional.of(entry.getValue()) : Optional.empty());
                 }
             }
         }
@@ -484,7 +496,9 @@ final class KeyDirectory implements Closeable {
                 return;
             }
             collected.put(Path.of(name.toStringUtf8()), value);
-            collectedBytes += COLLECTED_ENTRY_OVERHEAD_BYTES + name.size() + value.map(ByteString::size).orElse(0);
+            collectedBytes += COLLECTED_ENTRY_OVERHEAD_BYTES
+                    + name.size()
+                    + value.map(ByteString::size).orElse(0);
             if (collectedBytes >= MAX_COLLECTED_BYTES) {
                 flush();
             }

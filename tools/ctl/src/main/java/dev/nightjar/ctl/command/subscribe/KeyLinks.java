@@ -4,8 +4,8 @@
  */
 package dev.nightjar.ctl.command.subscribe;
 
-import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
+import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import dev.nightjar.cli.text.Quoted;

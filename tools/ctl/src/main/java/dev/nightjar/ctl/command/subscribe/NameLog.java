@@ -4,7 +4,6 @@
  */
 package dev.nightjar.ctl.command.subscribe;
 
-
 import java.io.Closeable;
 import java.io.DataInputStream;
 import java.io.IOException;

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.ctl.command.subscribe;
 
-
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.ctl.print.Printer;
 import dev.nightjar.proto.v1.SubscribeResponse;
@@ -76,7 +75,8 @@ final class PrintingSink implements Feed.Sink {
     /** Returns after {@link #stop}, or throws the error of the subscription. */
     void await() throws IOException {
         while (state != null && !end.isDone()) {
-            var timer = new CompletableFuture<Void>().completeOnTimeout(null, SAVE_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+            var timer =
+                    new CompletableFuture<Void>().completeOnTimeout(null, SAVE_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
             CompletableFuture.anyOf(timer, end).join();
             save();
         }

@@ -95,7 +95,9 @@ final class Program {
      */
     @Nullable
     String run(Spool input, List<HookLock> locks, CompletableFuture<?> stop) throws IOException, InterruptedException {
-        Path file = locks.isEmpty() ? Files.createTempFile("nightjar-input", null) : locks.getFirst().inputFile();
+        Path file = locks.isEmpty()
+                ? Files.createTempFile("nightjar-input", null)
+                : locks.getFirst().inputFile();
         Process process = null;
         try {
             try (FileChannel channel = OwnerOnlyFiles.open(file, locks.isEmpty() ? CREATE : CREATE_NEW, WRITE)) {
@@ -104,7 +106,9 @@ final class Program {
             try {
                 process = start(file);
             } catch (IOException e) {
-                String cause = String.valueOf(Objects.requireNonNullElse(e.getCause(), e).getMessage()).strip();
+                String cause = String.valueOf(
+                                Objects.requireNonNullElse(e.getCause(), e).getMessage())
+                        .strip();
                 if (!hasStarted) {
                     throw cannotRun(cause);
                 }

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.ctl.command.subscribe;
 
-
 import com.google.protobuf.ByteString;
 import dev.nightjar.Subscription;
 import dev.nightjar.cli.text.RawText;

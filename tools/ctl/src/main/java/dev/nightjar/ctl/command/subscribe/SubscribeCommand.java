@@ -4,7 +4,6 @@
  */
 package dev.nightjar.ctl.command.subscribe;
 
-
 import com.google.protobuf.ByteString;
 import dev.nightjar.InvalidRequestException;
 import dev.nightjar.Subscription;
@@ -94,7 +93,9 @@ public final class SubscribeCommand extends CtlCommand {
         } catch (InterruptedException e) {
             throw CtlException.interrupted(e);
         } catch (InvalidRequestException e) {
-            if (stateFile != null && resumeToken.isEmpty() && String.valueOf(e.getMessage()).contains("resume token")) {
+            if (stateFile != null
+                    && resumeToken.isEmpty()
+                    && String.valueOf(e.getMessage()).contains("resume token")) {
                 throw StateFile.unusable(stateFile, String.valueOf(e.getMessage()));
             }
             throw e;

@@ -27,7 +27,9 @@ class BacklogTest {
                 batch.forEach(new JsonLines(output, false));
             }
         }
-        return output.toString(UTF_8).replaceAll(",\"create_revision\":0,\"mod_revision\":\\d+,\"version\":0", "").replace('"', '\'');
+        return output.toString(UTF_8)
+                .replaceAll(",\"create_revision\":0,\"mod_revision\":\\d+,\"version\":0", "")
+                .replace('"', '\'');
     }
 
     @Test
@@ -73,10 +75,13 @@ class BacklogTest {
     void text_is_text_and_other_bytes_are_base64() throws Exception {
         try (Backlog backlog = new Backlog(directory, Backlog.MAX_BYTES)) {
             String binary = String.valueOf(RawText.raw(0xff));
-            backlog.accept(Responses.changes(2, Responses.put(2, binary, "é😀\n\0\\\205"), Responses.put(2, "k", binary)));
+            backlog.accept(
+                    Responses.changes(2, Responses.put(2, binary, "é😀\n\0\\\205"), Responses.put(2, "k", binary)));
 
             assertThat(take(backlog))
-                    .contains("'key_base64':'/w==','value':'é😀\\n\\u0000\\\\\\u0085'", "'key':'k','value_base64':'/w=='");
+                    .contains(
+                            "'key_base64':'/w==','value':'é😀\\n\\u0000\\\\\\u0085'",
+                            "'key':'k','value_base64':'/w=='");
         }
     }
 

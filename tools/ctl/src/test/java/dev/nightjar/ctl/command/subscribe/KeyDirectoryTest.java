@@ -56,7 +56,8 @@ class KeyDirectoryTest {
 
     private KeyDirectory open(String mode) throws IOException {
         var stream = new PrintStream(errors, true, UTF_8);
-        var console = new Console(Map.of(), InputStream.nullInputStream(), stream, stream, () -> 0, _ -> {}, () -> null, _ -> {});
+        var console = new Console(
+                Map.of(), InputStream.nullInputStream(), stream, stream, () -> 0, _ -> {}, () -> null, _ -> {});
         return KeyDirectory.open(root, ByteString.EMPTY, FileModes.parse(mode), console);
     }
 
@@ -149,19 +150,37 @@ class KeyDirectoryTest {
                 assertThat(restart("0600").revision()).as("step %d", step).isEqualTo(revision);
             }
         }
-        assertThat(errors.toString(UTF_8).lines()).isNotEmpty().allMatch(line -> line.endsWith("need a directory of this name"));
+        assertThat(errors.toString(UTF_8).lines())
+                .isNotEmpty()
+                .allMatch(line -> line.endsWith("need a directory of this name"));
     }
 
     @Test
     void keys_that_cannot_be_files_are_reported() throws IOException {
         snapshot(Map.of("good", "1"));
-        List<String> keys = List.of("", "..", "../outside/x", "a/../../outside/x", outside + "/x", "a//b", "a/", "./a", "a\0b",
-                "x".repeat(256), "x/".repeat(600) + "x", "a" + RawText.raw(0xff), "..data", "..data/good", "..nightjar/lock");
+        List<String> keys = List.of(
+                "",
+                "..",
+                "../outside/x",
+                "a/../../outside/x",
+                outside + "/x",
+                "a//b",
+                "a/",
+                "./a",
+                "a\0b",
+                "x".repeat(256),
+                "x/".repeat(600) + "x",
+                "a" + RawText.raw(0xff),
+                "..data",
+                "..data/good",
+                "..nightjar/lock");
         for (String key : keys) {
             assertThat(put(key, "bad")).as(key).isFalse();
         }
 
-        assertThat(errors.toString(UTF_8).lines()).hasSameSizeAs(keys).allMatch(line -> line.contains(" has no file: "));
+        assertThat(errors.toString(UTF_8).lines())
+                .hasSameSizeAs(keys)
+                .allMatch(line -> line.contains(" has no file: "));
         assertThat(read(root)).isEqualTo(Map.of("good", "1"));
         assertThat(put("x".repeat(255), "")).isTrue();
         assertThat(put("x/".repeat(511) + "xx", "")).isTrue();
@@ -220,7 +239,8 @@ class KeyDirectoryTest {
             default -> Files.delete(root.resolve(FileNames.DATA));
         }
 
-        assertThat(restart("0600").isNone() ? snapshot(store) : directory.isUnacknowledged()).isTrue();
+        assertThat(restart("0600").isNone() ? snapshot(store) : directory.isUnacknowledged())
+                .isTrue();
         put("c", "2");
         assertThat(read(root)).isEqualTo(store);
         assertThat(mode(file)).isEqualTo("rw-------");

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.ctl.command.subscribe;
 
-
 import dev.nightjar.cli.text.RawText;
 import dev.nightjar.proto.v1.Changes;
 import dev.nightjar.proto.v1.Event;
@@ -20,12 +19,16 @@ final class Responses {
     private Responses() {}
 
     static SubscribeResponse reset() {
-        return SubscribeResponse.newBuilder().setReset(Reset.newBuilder().setReason(Reset.Reason.COMPACTED)).build();
+        return SubscribeResponse.newBuilder()
+                .setReset(Reset.newBuilder().setReason(Reset.Reason.COMPACTED))
+                .build();
     }
 
     static SubscribeResponse snapshot(Map<String, String> entries) {
         SubscribeResponse.Builder response = SubscribeResponse.newBuilder();
-        new TreeMap<>(entries).forEach((key, value) -> response.getSnapshotBuilder().addKvs(put(1, key, value).getKv()));
+        new TreeMap<>(entries)
+                .forEach((key, value) ->
+                        response.getSnapshotBuilder().addKvs(put(1, key, value).getKv()));
         return response.build();
     }
 
@@ -37,12 +40,17 @@ final class Responses {
 
     /** @param revision 0 if the transaction continues */
     static SubscribeResponse changes(long revision, Event... events) {
-        return at(revision).setChanges(Changes.newBuilder().addAllEvents(List.of(events))).build();
+        return at(revision)
+                .setChanges(Changes.newBuilder().addAllEvents(List.of(events)))
+                .build();
     }
 
     static Event put(long revision, String key, String value) {
         return Event.newBuilder()
-                .setKv(KeyValue.newBuilder().setKey(RawText.bytes(key)).setValue(RawText.bytes(value)).setModRevision(revision))
+                .setKv(KeyValue.newBuilder()
+                        .setKey(RawText.bytes(key))
+                        .setValue(RawText.bytes(value))
+                        .setModRevision(revision))
                 .build();
     }
 
@@ -51,6 +59,8 @@ final class Responses {
     }
 
     private static SubscribeResponse.Builder at(long revision) {
-        return SubscribeResponse.newBuilder().setResumeRevision(revision).setResumeToken(revision == 0 ? "" : "t" + revision);
+        return SubscribeResponse.newBuilder()
+                .setResumeRevision(revision)
+                .setResumeToken(revision == 0 ? "" : "t" + revision);
     }
 }

@@ -35,7 +35,9 @@ class StateFileTest {
 
     @Test
     void file_survives_an_editor() throws IOException {
-        Files.writeString(file, (char) 0xfeff + Files.readString(file).replace(",", ",\n  ").replace("\n", "\r\n"));
+        Files.writeString(
+                file,
+                (char) 0xfeff + Files.readString(file).replace(",", ",\n  ").replace("\n", "\r\n"));
         assertThat(read()).isEqualTo(POSITION);
     }
 
@@ -47,7 +49,15 @@ class StateFileTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"{\"revision\":4", "{}", "42", "\0\0\0", "root:x:0:0", "{\"revision\":43,\"resume_token\":\"token\",\"checksum\":\"0\"}"})
+    @ValueSource(
+            strings = {
+                "{\"revision\":4",
+                "{}",
+                "42",
+                "\0\0\0",
+                "root:x:0:0",
+                "{\"revision\":43,\"resume_token\":\"token\",\"checksum\":\"0\"}"
+            })
     void other_content_is_refused_and_kept(String content) throws IOException {
         Files.writeString(file, content);
         assertThatThrownBy(this::read).hasMessageContaining("app.state is damaged or is not a state file: it");
