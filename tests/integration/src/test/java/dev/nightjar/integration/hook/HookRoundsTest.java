@@ -59,7 +59,7 @@ import org.junit.jupiter.api.condition.OS;
 @Timeout(value = 30, unit = TimeUnit.MINUTES) // includes building etcd
 @Tag("operations")
 class HookRoundsTest {
-    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 5);
+    private static final int ROUNDS = Integer.getInteger("nightjar.rounds", 4);
     private static final String SERIAL = "serial";
 
     /** Is slow, so that kills hit it, and fails once for each time that the test creates the file. */

@@ -17,6 +17,7 @@ import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Objects;
 import java.nio.file.attribute.PosixFilePermissions;
 
 /**
@@ -50,11 +51,21 @@ record FileModes(int file) {
     }
 
     void createDirectory(Path path) throws IOException {
-        Files.createDirectory(path, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        OwnerOnlyFiles.createDirectories(path);
         setOnDirectory(path);
     }
 
-    void setOnDirectory(Path path) throws IOException {
+    /** Creates the directories of an absolute path that are missing. */
+void createDirectories(Path path) throws IOException {
+if (!Files.isDirectory(path)) {
+createDirectories(Objects.requireNonNull(path.getParent()));
+if (!Files.isDirectory(path)) { // it may end with a dot
+createDirectory(path);
+}
+}
+}
+
+void setOnDirectory(Path path) throws IOException {
         int current = mode(path) & 07777;
         int readers = file & 0044;
         int wanted = (current & SET_GROUP_ID) | 0700 | readers | (readers >> 2);

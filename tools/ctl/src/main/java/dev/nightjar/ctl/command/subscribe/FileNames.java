@@ -6,6 +6,7 @@ package dev.nightjar.ctl.command.subscribe;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
 import dev.nightjar.cli.text.Quoted;
 import java.nio.charset.Charset;
@@ -76,14 +77,6 @@ final class FileNames {
 
     /** Returns a name of fixed length that stands for a relative path. */
     static String flatten(Path name) {
-        return HexFormat.of().formatHex(sha256().digest(name.toString().getBytes(UTF_8)));
-    }
-
-    static MessageDigest sha256() {
-        try {
-            return MessageDigest.getInstance("SHA-256");
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException(e);
-        }
-    }
+        return Hashing.sha256().hashString(name.toString(), UTF_8).toString();
+}
 }

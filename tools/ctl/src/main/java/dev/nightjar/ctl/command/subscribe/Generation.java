@@ -20,7 +20,11 @@ import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.MessageDigest;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicLong;
+import java.nio.file.attribute.BasicFileAttributes;
+import com.google.common.hash.Hasher;
+import com.google.common.hash.Hashing;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
@@ -51,12 +55,15 @@ final class Generation {
 
     private final FileModes modes;
     private final NameLog.Visitor evictor;
-    private final MessageDigest sha256 = FileNames.sha256();
+    
     private final byte[] buffer = new byte[8192];
     private Path root;
     private long visibleDigest;
     private long shadowedDigest;
     private Position recordedPosition = Position.NONE;
+
+/** As of {@link #verify}. */
+private long verifiedFiles;
 
     /** @param evictor moves away an entry, given by its absolute path, that somebody else has put into the tree */
     Generation(Path root, FileModes modes, NameLog.Visitor evictor) {
@@ -159,7 +166,7 @@ final class Generation {
             target = shadow(name);
             kind = evictIfSpecial(target);
         }
-        String id = FileNames.flatten(name);
+        String id = shadowed ? FileNames.flatten(name) : name.toString();
         boolean replaces = kind == Entries.Kind.FILE;
         long difference = hash(id, value) - (replaces ? hash(id, target) : 0);
         Path written = replaces ? root.resolve("next") : target;
@@ -185,10 +192,9 @@ final class Generation {
             Path path = files().resolve(parent);
             Entries.Kind kind = evictIfSpecial(path);
             if (kind == Entries.Kind.FILE) {
-                long hash = hash(FileNames.flatten(parent), path);
-                Files.move(path, shadow(parent), ATOMIC_MOVE);
-                visibleDigest -= hash;
-                shadowedDigest += hash;
+                visibleDigest -= hash(parent.toString(), path);
+shadowedDigest += hash(FileNames.flatten(parent), path);
+Files.move(path, shadow(parent), ATOMIC_MOVE);
                 moved.visit(parent);
             }
             if (kind != Entries.Kind.DIRECTORY) {
@@ -212,21 +218,20 @@ final class Generation {
         if (file == null) {
             return;
         }
-        long hash = hash(FileNames.flatten(name), file);
-        Files.delete(file);
         if (!file.startsWith(files())) {
-            shadowedDigest -= hash;
-            return;
-        }
-        visibleDigest -= hash;
+shadowedDigest -= hash(FileNames.flatten(name), file);
+Files.delete(file);
+return;
+}
+visibleDigest -= hash(name.toString(), file);
+Files.delete(file);
         for (Path parent = name.getParent();
                 parent != null && Entries.deleteIfEmpty(files().resolve(parent));
                 parent = parent.getParent()) {
             if (isShadowed(parent)) {
-                long restored = hash(FileNames.flatten(parent), shadow(parent));
-                Files.move(shadow(parent), files().resolve(parent), ATOMIC_MOVE);
-                shadowedDigest -= restored;
-                visibleDigest += restored;
+                shadowedDigest -= hash(FileNames.flatten(parent), shadow(parent));
+visibleDigest += hash(parent.toString(), shadow(parent));
+Files.move(shadow(parent), files().resolve(parent), ATOMIC_MOVE);
                 moved.visit(parent);
                 return;
             }
@@ -304,14 +309,15 @@ final class Generation {
     Position verify() throws IOException {
         visibleDigest = 0;
         shadowedDigest = 0;
-        modes.setOnDirectory(root);
+verifiedFiles = 0;
+modes.setOnDirectory(root);
         Path files = files();
         Entries.walk(files, (entry, attributes) -> {
             if (attributes.isDirectory()) {
                 modes.setOnDirectory(entry);
             } else {
-                visibleDigest +=
-                        attributes.isRegularFile() ? hash(FileNames.flatten(files.relativize(entry)), entry) : FOREIGN;
+                verifiedFiles++;
+visibleDigest += attributes.isRegularFile() ? hash(files.relativize(entry).toString(), entry) : FOREIGN;
             }
         });
         Entries.walk(root.resolve(SHADOWED), (entry, attributes) -> {
@@ -328,26 +334,64 @@ final class Generation {
         return recordedPosition;
     }
 
-    private String digest() {
+    long verifiedFiles() {
+return verifiedFiles;
+}
+
+/** Returns whether all files are hard links to those of a verified generation. Much faster than {@link #verify}. */
+boolean verifyAsCopyOf(Generation source) throws IOException {
+if (!hasAllDirectories() || !hasRecord() || !Files.readString(root.resolve(RECORD), ISO_8859_1).startsWith(source.digest())) {
+return false;
+}
+AtomicLong files = new AtomicLong();
+AtomicLong shared = new AtomicLong();
+Entries.walk(files(), (entry, attributes) -> {
+if (attributes.isDirectory()) {
+modes.setOnDirectory(entry);
+return;
+}
+files.incrementAndGet();
+Path original = source.root.resolve(root.relativize(entry));
+if (attributes.isRegularFile() && attributes.fileKey() != null && attributes.fileKey().equals(fileKey(original))) {
+shared.incrementAndGet();
+}
+});
+modes.setOnDirectory(root);
+adoptDigest(source);
+return source.shadowedDigest == 0 && files.get() == source.verifiedFiles && shared.get() == files.get();
+}
+
+private static @Nullable Object fileKey(Path file) {
+try {
+return Files.readAttributes(file, BasicFileAttributes.class, NOFOLLOW_LINKS).fileKey();
+} catch (IOException _) {
+return null; // the caller then compares the contents
+}
+}
+
+private String digest() {
         return HexFormat.of().toHexDigits(visibleDigest) + HexFormat.of().toHexDigits(shadowedDigest);
     }
 
     private long hash(String id, ByteString value) {
-        sha256.update(id.getBytes(UTF_8));
-        sha256.update(value.asReadOnlyByteBuffer());
-        return ByteBuffer.wrap(sha256.digest()).getLong();
-    }
+        return hasher(id).putBytes(value.asReadOnlyByteBuffer()).hash().asLong();
+}
+
+/** Guards against accidents only. SHA-256 is several times slower without the optimizing compiler. */
+private static Hasher hasher(String id) {
+return Hashing.murmur3_128().newHasher().putBytes(id.getBytes(UTF_8)).putByte((byte) 0);
+}
 
     private long hash(String id, Path file) throws IOException {
         if (!modes.isSetOn(file)) {
             return FOREIGN;
         }
-        sha256.update(id.getBytes(UTF_8));
+        Hasher hasher = hasher(id);
         try (InputStream input = Files.newInputStream(file, NOFOLLOW_LINKS)) {
             for (int count = input.read(buffer); count >= 0; count = input.read(buffer)) {
-                sha256.update(buffer, 0, count);
+                hasher.putBytes(buffer, 0, count);
             }
         }
-        return ByteBuffer.wrap(sha256.digest()).getLong();
+        return hasher.hash().asLong();
     }
 }

@@ -117,8 +117,7 @@ final class KeyDirectory implements Closeable {
     static KeyDirectory open(Path path, ByteString prefix, FileModes modes, Console console) throws IOException {
         boolean created = !Files.exists(path);
         if (created) {
-            Files.createDirectories(path.toAbsolutePath());
-            modes.setOnDirectory(path.toRealPath());
+            modes.createDirectories(path.toAbsolutePath());
         } else if (!Files.isDirectory(path)) {
             throw CtlException.badArguments("--into needs a directory, which " + path + " is not");
         }
@@ -201,12 +200,13 @@ final class KeyDirectory implements Closeable {
         }
         position = recorded;
         long before = links.modifications();
-        links.retain(current);
-        Entries.walk(current.files(), (entry, attributes) -> {
-            if (attributes.isRegularFile()) {
-                link(current.files().relativize(entry));
-            }
-        });
+        if (links.retain(current) != current.verifiedFiles()) {
+Entries.walk(current.files(), (entry, attributes) -> {
+if (attributes.isRegularFile()) {
+link(current.files().relativize(entry));
+}
+});
+}
         if (links.modifications() != before) {
             markUnacknowledged();
         }
@@ -224,11 +224,8 @@ final class KeyDirectory implements Closeable {
                 continue;
             }
             Generation other = new Generation(root, modes, this::evict);
-            if (evictForeignFiles(other)
-                    && spare == null
-                    && published != null
-                    && !drifted
-                    && other.isSameAs(published)) {
+            Generation model = spare == null && !drifted ? published : null;
+if ((model != null && other.verifyAsCopyOf(model)) || (evictForeignFiles(other) && model != null && other.isSameAs(model))) {
                 spare = other;
                 spareState = SpareState.READY;
             } else {
@@ -266,10 +263,16 @@ final class KeyDirectory implements Closeable {
             markUnacknowledged();
         }
         long before = links.modifications();
-        // A link that is created before the swap starts to work with it. A file that becomes a directory has to wait.
+        if (previous == null) {
+var _ = links.retain(next); // nobody reads yet, and there are few links to look at
+}
+// A link that is created before the swap starts to work with it. A file that becomes a directory has to wait.
         AtomicBoolean incomplete = new AtomicBoolean();
-        changed.forEach(name -> {
-            if (next.hasFile(name) && links.add(name) != null) {
+        AtomicBoolean vanished = new AtomicBoolean();
+changed.forEach(name -> {
+if (!next.hasFile(name)) {
+vanished.set(true);
+} else if (links.add(name) != null) {
                 incomplete.set(true);
             }
         });
@@ -290,17 +293,12 @@ final class KeyDirectory implements Closeable {
             }
             drifted = false;
         }
-        if (isSnapshot) {
-            links.retain(current);
-        }
-        changed.forEach(name -> {
-            if (!current.hasFile(name)) {
-                links.remove(name);
-                if (current.isShadowed(name)) {
-                    report(name, "other keys need a directory of this name");
-                }
-            }
-        });
+        if (isSnapshot && previous != null) {
+var _ = links.retain(current);
+}
+if (vanished.get()) {
+changed.forEach(name -> { if (!current.hasFile(name)) { links.remove(name); if (current.isShadowed(name)) { report(name, "other keys need a directory of this name"); } } });
+}
         if (incomplete.get()) {
             changed.forEach(name -> {
                 if (current.hasFile(name)) {

@@ -16,6 +16,7 @@ import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.concurrent.atomic.AtomicLong;
 import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
 import org.jspecify.annotations.Nullable;
@@ -123,8 +124,13 @@ final class KeyLinks {
                 && Files.deleteIfExists(marker(name));
     }
 
-    /** Deletes all our links that have no file in a generation, and corrects the modes of our directories. */
-    void retain(Generation generation) throws IOException {
+    /**
+ * Deletes all our links that have no file in a generation, and corrects the modes of our directories.
+ *
+ * @return the number of links that remain
+ */
+long retain(Generation generation) throws IOException {
+AtomicLong retained = new AtomicLong();
         Files.walkFileTree(directory, new SimpleFileVisitor<>() {
             @Override
             public FileVisitResult preVisitDirectory(Path path, BasicFileAttributes attributes) throws IOException {
@@ -140,7 +146,12 @@ final class KeyLinks {
             @Override
             public FileVisitResult visitFile(Path path, BasicFileAttributes attributes) throws IOException {
                 Path name = directory.relativize(path);
-                if (attributes.isSymbolicLink() && !generation.hasFile(name) && isOurLink(name)) {
+                if (!attributes.isSymbolicLink() || !isOurLink(name)) {
+return FileVisitResult.CONTINUE;
+}
+if (generation.hasFile(name)) {
+retained.incrementAndGet();
+} else {
                     Files.delete(path);
                     modifications++;
                 }
@@ -163,9 +174,10 @@ final class KeyLinks {
                 }
                 if (!path.equals(directory)) {
                     var _ = prune(directory.relativize(path));
-                }
-                return FileVisitResult.CONTINUE;
-            }
-        });
+}
+return FileVisitResult.CONTINUE;
+}
+});
+return retained.get();
     }
 }

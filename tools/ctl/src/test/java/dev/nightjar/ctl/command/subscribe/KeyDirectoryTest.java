@@ -26,6 +26,7 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -116,7 +117,8 @@ class KeyDirectoryTest {
     }
 
     @Test
-    void files_depend_only_on_the_keys_and_the_program_runs_only_if_they_change() throws IOException {
+@Tag("full")
+void files_depend_only_on_the_keys_and_the_program_runs_only_if_they_change() throws IOException {
         Random random = new Random(Long.getLong("nightjar.seed", 1));
         List<String> keys = List.of("a", "a/a", "a/b", "a/a/a", "a/a/b", "b", "b/a/a", "c");
         Map<String, String> store = new TreeMap<>();
@@ -156,7 +158,8 @@ class KeyDirectoryTest {
     }
 
     @Test
-    void keys_that_cannot_be_files_are_reported() throws IOException {
+@Tag("full")
+void keys_that_cannot_be_files_are_reported() throws IOException {
         snapshot(Map.of("good", "1"));
         List<String> keys = List.of(
                 "",
