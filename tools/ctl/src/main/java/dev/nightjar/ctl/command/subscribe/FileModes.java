@@ -18,7 +18,6 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Objects;
-import java.nio.file.attribute.PosixFilePermissions;
 
 /**
  * The permissions of {@code --mode}, which apply regardless of the umask.
@@ -56,16 +55,16 @@ record FileModes(int file) {
     }
 
     /** Creates the directories of an absolute path that are missing. */
-void createDirectories(Path path) throws IOException {
-if (!Files.isDirectory(path)) {
-createDirectories(Objects.requireNonNull(path.getParent()));
-if (!Files.isDirectory(path)) { // it may end with a dot
-createDirectory(path);
-}
-}
-}
+    void createDirectories(Path path) throws IOException {
+        if (!Files.isDirectory(path)) {
+            createDirectories(Objects.requireNonNull(path.getParent()));
+            if (!Files.isDirectory(path)) { // it may end with a dot
+                createDirectory(path);
+            }
+        }
+    }
 
-void setOnDirectory(Path path) throws IOException {
+    void setOnDirectory(Path path) throws IOException {
         int current = mode(path) & 07777;
         int readers = file & 0044;
         int wanted = (current & SET_GROUP_ID) | 0700 | readers | (readers >> 2);

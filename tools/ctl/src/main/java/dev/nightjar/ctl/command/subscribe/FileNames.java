@@ -11,9 +11,6 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.cli.text.Quoted;
 import java.nio.charset.Charset;
 import java.nio.file.Path;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
-import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;
 
 /** Decides which keys can be file names. The limits are fixed, so that a key has the same fate in every directory. */
@@ -78,5 +75,5 @@ final class FileNames {
     /** Returns a name of fixed length that stands for a relative path. */
     static String flatten(Path name) {
         return Hashing.sha256().hashString(name.toString(), UTF_8).toString();
-}
+    }
 }

@@ -11,23 +11,21 @@ import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static java.nio.file.StandardOpenOption.CREATE_NEW;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import com.google.common.hash.Hasher;
+import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
 import dev.nightjar.fs.OwnerOnlyFiles;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Objects;
-import java.util.concurrent.atomic.AtomicLong;
 import java.nio.file.attribute.BasicFileAttributes;
-import com.google.common.hash.Hasher;
-import com.google.common.hash.Hashing;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -55,15 +53,15 @@ final class Generation {
 
     private final FileModes modes;
     private final NameLog.Visitor evictor;
-    
+
     private final byte[] buffer = new byte[8192];
     private Path root;
     private long visibleDigest;
     private long shadowedDigest;
     private Position recordedPosition = Position.NONE;
 
-/** As of {@link #verify}. */
-private long verifiedFiles;
+    /** As of {@link #verify}. */
+    private long verifiedFiles;
 
     /** @param evictor moves away an entry, given by its absolute path, that somebody else has put into the tree */
     Generation(Path root, FileModes modes, NameLog.Visitor evictor) {
@@ -193,8 +191,8 @@ private long verifiedFiles;
             Entries.Kind kind = evictIfSpecial(path);
             if (kind == Entries.Kind.FILE) {
                 visibleDigest -= hash(parent.toString(), path);
-shadowedDigest += hash(FileNames.flatten(parent), path);
-Files.move(path, shadow(parent), ATOMIC_MOVE);
+                shadowedDigest += hash(FileNames.flatten(parent), path);
+                Files.move(path, shadow(parent), ATOMIC_MOVE);
                 moved.visit(parent);
             }
             if (kind != Entries.Kind.DIRECTORY) {
@@ -219,19 +217,19 @@ Files.move(path, shadow(parent), ATOMIC_MOVE);
             return;
         }
         if (!file.startsWith(files())) {
-shadowedDigest -= hash(FileNames.flatten(name), file);
-Files.delete(file);
-return;
-}
-visibleDigest -= hash(name.toString(), file);
-Files.delete(file);
+            shadowedDigest -= hash(FileNames.flatten(name), file);
+            Files.delete(file);
+            return;
+        }
+        visibleDigest -= hash(name.toString(), file);
+        Files.delete(file);
         for (Path parent = name.getParent();
                 parent != null && Entries.deleteIfEmpty(files().resolve(parent));
                 parent = parent.getParent()) {
             if (isShadowed(parent)) {
                 shadowedDigest -= hash(FileNames.flatten(parent), shadow(parent));
-visibleDigest += hash(parent.toString(), shadow(parent));
-Files.move(shadow(parent), files().resolve(parent), ATOMIC_MOVE);
+                visibleDigest += hash(parent.toString(), shadow(parent));
+                Files.move(shadow(parent), files().resolve(parent), ATOMIC_MOVE);
                 moved.visit(parent);
                 return;
             }
@@ -309,15 +307,17 @@ Files.move(shadow(parent), files().resolve(parent), ATOMIC_MOVE);
     Position verify() throws IOException {
         visibleDigest = 0;
         shadowedDigest = 0;
-verifiedFiles = 0;
-modes.setOnDirectory(root);
+        verifiedFiles = 0;
+        modes.setOnDirectory(root);
         Path files = files();
         Entries.walk(files, (entry, attributes) -> {
             if (attributes.isDirectory()) {
                 modes.setOnDirectory(entry);
             } else {
                 verifiedFiles++;
-visibleDigest += attributes.isRegularFile() ? hash(files.relativize(entry).toString(), entry) : FOREIGN;
+                visibleDigest += attributes.isRegularFile()
+                        ? hash(files.relativize(entry).toString(), entry)
+                        : FOREIGN;
             }
         });
         Entries.walk(root.resolve(SHADOWED), (entry, attributes) -> {
@@ -335,52 +335,57 @@ visibleDigest += attributes.isRegularFile() ? hash(files.relativize(entry).toStr
     }
 
     long verifiedFiles() {
-return verifiedFiles;
-}
+        return verifiedFiles;
+    }
 
-/** Returns whether all files are hard links to those of a verified generation. Much faster than {@link #verify}. */
-boolean verifyAsCopyOf(Generation source) throws IOException {
-if (!hasAllDirectories() || !hasRecord() || !Files.readString(root.resolve(RECORD), ISO_8859_1).startsWith(source.digest())) {
-return false;
-}
-AtomicLong files = new AtomicLong();
-AtomicLong shared = new AtomicLong();
-Entries.walk(files(), (entry, attributes) -> {
-if (attributes.isDirectory()) {
-modes.setOnDirectory(entry);
-return;
-}
-files.incrementAndGet();
-Path original = source.root.resolve(root.relativize(entry));
-if (attributes.isRegularFile() && attributes.fileKey() != null && attributes.fileKey().equals(fileKey(original))) {
-shared.incrementAndGet();
-}
-});
-modes.setOnDirectory(root);
-adoptDigest(source);
-return source.shadowedDigest == 0 && files.get() == source.verifiedFiles && shared.get() == files.get();
-}
+    /** Returns whether all files are hard links to those of a verified generation. Much faster than {@link #verify}. */
+    boolean verifyAsCopyOf(Generation source) throws IOException {
+        if (!hasAllDirectories()
+                || !hasRecord()
+                || !Files.readString(root.resolve(RECORD), ISO_8859_1).startsWith(source.digest())) {
+            return false;
+        }
+        AtomicLong files = new AtomicLong();
+        AtomicLong shared = new AtomicLong();
+        Entries.walk(files(), (entry, attributes) -> {
+            if (attributes.isDirectory()) {
+                modes.setOnDirectory(entry);
+                return;
+            }
+            files.incrementAndGet();
+            Path original = source.root.resolve(root.relativize(entry));
+            if (attributes.isRegularFile()
+                    && attributes.fileKey() != null
+                    && attributes.fileKey().equals(fileKey(original))) {
+                shared.incrementAndGet();
+            }
+        });
+        modes.setOnDirectory(root);
+        adoptDigest(source);
+        return source.shadowedDigest == 0 && files.get() == source.verifiedFiles && shared.get() == files.get();
+    }
 
-private static @Nullable Object fileKey(Path file) {
-try {
-return Files.readAttributes(file, BasicFileAttributes.class, NOFOLLOW_LINKS).fileKey();
-} catch (IOException _) {
-return null; // the caller then compares the contents
-}
-}
+    private static @Nullable Object fileKey(Path file) {
+        try {
+            return Files.readAttributes(file, BasicFileAttributes.class, NOFOLLOW_LINKS)
+                    .fileKey();
+        } catch (IOException _) {
+            return null; // the caller then compares the contents
+        }
+    }
 
-private String digest() {
+    private String digest() {
         return HexFormat.of().toHexDigits(visibleDigest) + HexFormat.of().toHexDigits(shadowedDigest);
     }
 
     private long hash(String id, ByteString value) {
         return hasher(id).putBytes(value.asReadOnlyByteBuffer()).hash().asLong();
-}
+    }
 
-/** Guards against accidents only. SHA-256 is several times slower without the optimizing compiler. */
-private static Hasher hasher(String id) {
-return Hashing.murmur3_128().newHasher().putBytes(id.getBytes(UTF_8)).putByte((byte) 0);
-}
+    /** Guards against accidents only. SHA-256 is several times slower without the optimizing compiler. */
+    private static Hasher hasher(String id) {
+        return Hashing.murmur3_128().newHasher().putBytes(id.getBytes(UTF_8)).putByte((byte) 0);
+    }
 
     private long hash(String id, Path file) throws IOException {
         if (!modes.isSetOn(file)) {

@@ -201,12 +201,12 @@ final class KeyDirectory implements Closeable {
         position = recorded;
         long before = links.modifications();
         if (links.retain(current) != current.verifiedFiles()) {
-Entries.walk(current.files(), (entry, attributes) -> {
-if (attributes.isRegularFile()) {
-link(current.files().relativize(entry));
-}
-});
-}
+            Entries.walk(current.files(), (entry, attributes) -> {
+                if (attributes.isRegularFile()) {
+                    link(current.files().relativize(entry));
+                }
+            });
+        }
         if (links.modifications() != before) {
             markUnacknowledged();
         }
@@ -225,7 +225,8 @@ link(current.files().relativize(entry));
             }
             Generation other = new Generation(root, modes, this::evict);
             Generation model = spare == null && !drifted ? published : null;
-if ((model != null && other.verifyAsCopyOf(model)) || (evictForeignFiles(other) && model != null && other.isSameAs(model))) {
+            if ((model != null && other.verifyAsCopyOf(model))
+                    || (evictForeignFiles(other) && model != null && other.isSameAs(model))) {
                 spare = other;
                 spareState = SpareState.READY;
             } else {
@@ -264,15 +265,15 @@ if ((model != null && other.verifyAsCopyOf(model)) || (evictForeignFiles(other) 
         }
         long before = links.modifications();
         if (previous == null) {
-var _ = links.retain(next); // nobody reads yet, and there are few links to look at
-}
-// A link that is created before the swap starts to work with it. A file that becomes a directory has to wait.
+            var _ = links.retain(next); // nobody reads yet, and there are few links to look at
+        }
+        // A link that is created before the swap starts to work with it. A file that becomes a directory has to wait.
         AtomicBoolean incomplete = new AtomicBoolean();
         AtomicBoolean vanished = new AtomicBoolean();
-changed.forEach(name -> {
-if (!next.hasFile(name)) {
-vanished.set(true);
-} else if (links.add(name) != null) {
+        changed.forEach(name -> {
+            if (!next.hasFile(name)) {
+                vanished.set(true);
+            } else if (links.add(name) != null) {
                 incomplete.set(true);
             }
         });
@@ -294,11 +295,18 @@ vanished.set(true);
             drifted = false;
         }
         if (isSnapshot && previous != null) {
-var _ = links.retain(current);
-}
-if (vanished.get()) {
-changed.forEach(name -> { if (!current.hasFile(name)) { links.remove(name); if (current.isShadowed(name)) { report(name, "other keys need a directory of this name"); } } });
-}
+            var _ = links.retain(current);
+        }
+        if (vanished.get()) {
+            changed.forEach(name -> {
+                if (!current.hasFile(name)) {
+                    links.remove(name);
+                    if (current.isShadowed(name)) {
+                        report(name, "other keys need a directory of this name");
+                    }
+                }
+            });
+        }
         if (incomplete.get()) {
             changed.forEach(name -> {
                 if (current.hasFile(name)) {

@@ -16,9 +16,9 @@ import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.util.concurrent.atomic.AtomicLong;
 import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -125,12 +125,12 @@ final class KeyLinks {
     }
 
     /**
- * Deletes all our links that have no file in a generation, and corrects the modes of our directories.
- *
- * @return the number of links that remain
- */
-long retain(Generation generation) throws IOException {
-AtomicLong retained = new AtomicLong();
+     * Deletes all our links that have no file in a generation, and corrects the modes of our directories.
+     *
+     * @return the number of links that remain
+     */
+    long retain(Generation generation) throws IOException {
+        AtomicLong retained = new AtomicLong();
         Files.walkFileTree(directory, new SimpleFileVisitor<>() {
             @Override
             public FileVisitResult preVisitDirectory(Path path, BasicFileAttributes attributes) throws IOException {
@@ -147,18 +147,18 @@ AtomicLong retained = new AtomicLong();
             public FileVisitResult visitFile(Path path, BasicFileAttributes attributes) throws IOException {
                 Path name = directory.relativize(path);
                 if (!attributes.isSymbolicLink() || !isOurLink(name)) {
-return FileVisitResult.CONTINUE;
-}
-if (generation.hasFile(name)) {
-retained.incrementAndGet();
-} else {
+                    return FileVisitResult.CONTINUE;
+                }
+                if (generation.hasFile(name)) {
+                    retained.incrementAndGet();
+                } else {
                     Files.delete(path);
                     modifications++;
                 }
                 return FileVisitResult.CONTINUE;
             }
 
-            /** Others may keep private directories here, or delete their files meanwhile. */
+            // Others may keep private directories here, or delete their files meanwhile.
             @Override
             public FileVisitResult visitFileFailed(Path path, IOException failure) throws IOException {
                 if (failure instanceof AccessDeniedException || failure instanceof NoSuchFileException) {
@@ -174,10 +174,10 @@ retained.incrementAndGet();
                 }
                 if (!path.equals(directory)) {
                     var _ = prune(directory.relativize(path));
-}
-return FileVisitResult.CONTINUE;
-}
-});
-return retained.get();
+                }
+                return FileVisitResult.CONTINUE;
+            }
+        });
+        return retained.get();
     }
 }

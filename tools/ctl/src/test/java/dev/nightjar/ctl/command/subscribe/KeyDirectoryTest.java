@@ -117,8 +117,8 @@ class KeyDirectoryTest {
     }
 
     @Test
-@Tag("full")
-void files_depend_only_on_the_keys_and_the_program_runs_only_if_they_change() throws IOException {
+    @Tag("full")
+    void files_depend_only_on_the_keys_and_the_program_runs_only_if_they_change() throws IOException {
         Random random = new Random(Long.getLong("nightjar.seed", 1));
         List<String> keys = List.of("a", "a/a", "a/b", "a/a/a", "a/a/b", "b", "b/a/a", "c");
         Map<String, String> store = new TreeMap<>();
@@ -158,8 +158,8 @@ void files_depend_only_on_the_keys_and_the_program_runs_only_if_they_change() th
     }
 
     @Test
-@Tag("full")
-void keys_that_cannot_be_files_are_reported() throws IOException {
+    @Tag("full")
+    void keys_that_cannot_be_files_are_reported() throws IOException {
         snapshot(Map.of("good", "1"));
         List<String> keys = List.of(
                 "",
