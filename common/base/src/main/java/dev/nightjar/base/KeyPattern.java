@@ -169,6 +169,7 @@ public final class KeyPattern implements Comparable<KeyPattern> {
      *
      * @param other the result for the other keys
      */
+    @SuppressWarnings("ReferenceEquality") // the same array means a match
     public static byte @Nullable [] seek(List<KeyPattern> patterns, byte[] key, byte @Nullable [] other) {
         byte[] next = other;
         for (int i = 0; i < patterns.size() && next != key; i++) {
@@ -273,7 +274,10 @@ public final class KeyPattern implements Comparable<KeyPattern> {
                         ? deadEnd(at, literal, mismatch)
                         : deadEnd(start, null, 0);
             }
-            return index < wildcards.length ? matchWildcard(index, end) : end == key.length || deadEnd(end, null, 0);
+            if (index < wildcards.length) {
+                return matchWildcard(index, end);
+            }
+            return end == key.length || deadEnd(end, null, 0);
         }
 
         private boolean matchWildcard(int index, int start) {

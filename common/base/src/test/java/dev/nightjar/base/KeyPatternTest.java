@@ -114,6 +114,7 @@ class KeyPatternTest {
     }
 
     @Test
+    @SuppressWarnings("ReferenceEquality") // the same array means a match
     void random_patterns_agree_with_a_regular_expression_and_seek_past_no_match() {
         List<byte[]> keys = new ArrayList<>();
         addKeys("", keys);

@@ -82,7 +82,7 @@ public final class FolderScan implements AutoCloseable {
         byte[] prefix = request.getPrefix().toByteArray();
         byte[] start = request.getStart().toByteArray();
         byte[] end = request.getEnd().toByteArray();
-        byte[] prefixEnd = prefixEnd(prefix);
+        byte[] prefixEnd = KeyRange.prefix(prefix).upperBound();
         boolean unbounded = end.length == 0 || (end.length == 1 && end[0] == 0);
         if (prefixEnd != null && (unbounded || Arrays.compareUnsigned(prefixEnd, end) < 0)) {
             end = prefixEnd;
@@ -231,19 +231,5 @@ public final class FolderScan implements AutoCloseable {
     private void add(ListEntry.Builder entry) {
         page.addEntries(entry);
         bytes += ENTRY_BYTES + entry.getKey().size();
-    }
-
-    /** Returns the smallest key above all keys with a prefix, or null if there is none. */
-    private static byte @Nullable [] prefixEnd(byte[] prefix) {
-        int length = prefix.length;
-        while (length > 0 && prefix[length - 1] == (byte) 0xff) {
-            length--;
-        }
-        if (length == 0) {
-            return null;
-        }
-        byte[] end = Arrays.copyOf(prefix, length);
-        end[length - 1]++;
-        return end;
     }
 }

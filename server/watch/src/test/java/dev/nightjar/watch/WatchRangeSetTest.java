@@ -72,7 +72,7 @@ class WatchRangeSetTest {
         script.check("""
                 > s create n/*/a start=2
                 s 0 created @102
-                s 0 @102 PUT n/1/a=2 c2 m2 v1
+                s 0 @10 PUT n/1/a=2 c2 m2 v1
                 """);
         assertThat(script.store().keyScans()).isZero();
     }

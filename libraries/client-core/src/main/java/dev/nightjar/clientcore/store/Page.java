@@ -43,7 +43,7 @@ final class Page implements Scan {
     private static final int SKIPPING_LIMIT = 256;
 
     /** Lower in a heap below 128 MiB: a page is parsed and converted while the previous one is still in use. */
-    private static final long MAX_LIMIT = Math.min(8192, Runtime.getRuntime().maxMemory() >> 14);
+    private static final long MAX_LIMIT = Math.min(8192, Call.MAX_RESPONSE_BYTES >> 13);
 
     private final Rpc rpc;
     private final Messages messages;

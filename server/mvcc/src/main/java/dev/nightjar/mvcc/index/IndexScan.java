@@ -100,6 +100,7 @@ public abstract class IndexScan {
     }
 
     /** Returns the key at which the next chunk starts, or null at the end. */
+    @SuppressWarnings("ReferenceEquality") // the same array accepts the key
     private byte @Nullable [] readFiltered(byte[] from, KeyFilter keys) {
         LeafPages pages = index.pages();
         int page = path.descend(index.root(), from);

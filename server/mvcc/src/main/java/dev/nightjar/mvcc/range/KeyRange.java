@@ -70,7 +70,7 @@ public class KeyRange {
     }
 
     /** Returns the range of the keys with a prefix, which may be empty. */
-    static KeyRange prefix(byte[] prefix) {
+    public static KeyRange prefix(byte[] prefix) {
         byte[] end = prefixEnd(prefix);
         return between(prefix, end.length == 0 ? null : end);
     }

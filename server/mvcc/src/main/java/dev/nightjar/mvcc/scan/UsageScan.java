@@ -7,6 +7,7 @@ package dev.nightjar.mvcc.scan;
 import dev.nightjar.mvcc.ChangeScan;
 import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.mvcc.index.ChangeWord;
+import dev.nightjar.mvcc.range.KeyRange;
 import dev.nightjar.mvcc.storage.Frame;
 import dev.nightjar.mvcc.storage.RecordStore;
 import dev.nightjar.mvcc.storage.StoredRecord;
@@ -31,7 +32,7 @@ public final class UsageScan {
     private @Nullable KeySize current;
 
     public UsageScan(StoreReader store, byte[] prefix) {
-        scan = new ChangeScan(store, prefix, prefixEnd(prefix));
+        scan = new ChangeScan(store, prefix, KeyRange.prefix(prefix).upperBound());
     }
 
     /** Passes the next keys to the consumer, in order and without holding a lock. Returns whether more remain. */
@@ -64,18 +65,6 @@ public final class UsageScan {
         }
         int length = ChangeWord.length(change.word());
         return length > 0 ? length : change.read(records).bodyLength();
-    }
-
-    /** Returns the exclusive end of the keys with a prefix, or null if there is no upper bound. */
-    private static byte @Nullable [] prefixEnd(byte[] prefix) {
-        for (int last = prefix.length - 1; last >= 0; last--) {
-            if (prefix[last] != (byte) 0xff) {
-                byte[] end = Arrays.copyOf(prefix, last + 1);
-                end[last]++;
-                return end;
-            }
-        }
-        return null;
     }
 
     /** The stored records of one key. It no longer changes once the consumer has it. */

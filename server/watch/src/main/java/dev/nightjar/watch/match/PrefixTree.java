@@ -97,6 +97,7 @@ final class PrefixTree<E extends PrefixTree.Entry> {
         }
     }
 
+    @SuppressWarnings("ReferenceEquality")
     void remove(E entry) {
         Node<E> parent = root;
         Node<E> node = root;

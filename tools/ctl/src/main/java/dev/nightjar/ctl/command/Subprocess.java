@@ -87,7 +87,8 @@ public final class Subprocess {
         return process.waitFor();
     }
 
-    private static void restoreLocale(Map<String, String> environment) {
+    /** Gives a program the {@code LC_ALL} that the user had. */
+    public static void restoreLocale(Map<String, String> environment) {
         String locale = System.getProperty(CALLER_LOCALE_PROPERTY);
         if (locale == null) {
             return;

@@ -11,6 +11,7 @@ import static java.nio.file.StandardOpenOption.WRITE;
 import dev.nightjar.cli.Platform;
 import dev.nightjar.cli.text.Quoted;
 import dev.nightjar.ctl.command.Console;
+import dev.nightjar.ctl.command.Subprocess;
 import dev.nightjar.ctl.connection.CtlException;
 import dev.nightjar.fs.OwnerOnlyFiles;
 import java.io.IOException;
@@ -38,9 +39,6 @@ final class Program {
 
     /** As in a shell. */
     private static final int CANNOT_RUN = 127;
-
-    /** Set by the start script, which overrides {@code LC_ALL} for the JVM, to the value that the user had. */
-    private static final String CALLER_LOCALE_PROPERTY = "nightjar.caller.locale";
 
     private final List<String> command;
     private final Console console;
@@ -139,10 +137,7 @@ final class Program {
 
     private Process start(Path input) throws IOException {
         ProcessBuilder builder = new ProcessBuilder(command).inheritIO().redirectInput(input.toFile());
-        String locale = System.getProperty(CALLER_LOCALE_PROPERTY);
-        if (locale != null) {
-            builder.environment().compute("LC_ALL", (_, _) -> locale.isEmpty() ? null : locale);
-        }
+        Subprocess.restoreLocale(builder.environment());
         return builder.start();
     }
 

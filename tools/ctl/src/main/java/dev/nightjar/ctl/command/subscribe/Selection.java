@@ -4,12 +4,16 @@
  */
 package dev.nightjar.ctl.command.subscribe;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.ByteString;
 import dev.nightjar.Subscription;
+import dev.nightjar.base.KeyPattern;
+import dev.nightjar.cli.text.Quoted;
 import dev.nightjar.cli.text.RawText;
 import dev.nightjar.ctl.connection.CtlException;
 import dev.nightjar.ctl.connection.JavaClient;
 import dev.nightjar.ctl.connection.KeyRange;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
@@ -37,6 +41,13 @@ final class Selection {
             description = "Subscribe to keys from START up to but excluding END; repeatable.")
     private List<String> bounds = new ArrayList<>();
 
+    @Option(
+            names = "--match",
+            paramLabel = "PATTERN",
+            description = "Subscribe to keys that match; repeatable. * matches within one segment between slashes,"
+                    + " and ** any number of segments. Quote the pattern for the shell.")
+    private List<String> patterns = new ArrayList<>();
+
     @Option(names = "--keys-only", description = "Omit the values.")
     private boolean keysOnly;
 
@@ -49,23 +60,44 @@ final class Selection {
      * @throws IllegalArgumentException if it exceeds a limit
      */
     Subscription subscription(List<String> keys) {
-        Subscription subscription = Subscription.of(ranges(keys).stream()
-                .map(range -> new dev.nightjar.KeyRange(JavaClient.bytes(range.key()), JavaClient.bytes(range.end())))
-                .toList());
+        patterns.forEach(Selection::parse);
+        Subscription subscription = Subscription.of(
+                ranges(keys).stream()
+                        .map(range ->
+                                new dev.nightjar.KeyRange(JavaClient.bytes(range.key()), JavaClient.bytes(range.end())))
+                        .toList(),
+                patterns.stream()
+                        .map(pattern -> JavaClient.bytes(RawText.bytes(pattern)))
+                        .toList());
         if (keysOnly) {
             subscription = subscription.withKeysOnly();
         }
         return prevKv ? subscription.withPrevious() : subscription;
     }
 
-    /** Returns the part of every selected key that {@code --into} removes: the only prefix, up to its last slash. */
+    /** Returns the part of every selected key that {@code --into} removes: the only literal prefix, up to its last slash. */
     ByteString directoryPrefix(List<String> keys) {
-        List<String> all = Stream.concat(keys.stream(), namedPrefixes()).toList();
+        List<ByteString> all = Stream.concat(
+                        Stream.concat(keys.stream(), namedPrefixes()).map(RawText::bytes),
+                        patterns.stream()
+                                .map(pattern ->
+                                        ByteString.copyFrom(parse(pattern).literal(0))))
+                .toList();
         if (all.size() != 1 || !bounds.isEmpty()) {
-            throw CtlException.badArguments("--into needs exactly one --prefix or KEY");
+            throw CtlException.badArguments("--into needs exactly one --prefix, --match or KEY");
         }
-        String prefix = all.getFirst();
-        return RawText.bytes(prefix.substring(0, prefix.lastIndexOf('/') + 1));
+        ByteString prefix = all.getFirst();
+        return prefix.substring(0, prefix.toString(StandardCharsets.ISO_8859_1).lastIndexOf('/') + 1);
+    }
+
+    @CanIgnoreReturnValue
+    private static KeyPattern parse(String pattern) {
+        ByteString text = RawText.bytes(pattern);
+        try {
+            return KeyPattern.parse(new byte[0], text.toByteArray());
+        } catch (IllegalArgumentException e) {
+            throw CtlException.badArguments("--match " + Quoted.of(pattern) + ": " + e.getMessage());
+        }
     }
 
     private Stream<String> namedPrefixes() {
@@ -82,9 +114,10 @@ final class Selection {
             String end = bounds.get(i + 1);
             ranges.add(end.isEmpty() ? from : new KeyRange(from.key(), RawText.bytes(end)));
         }
-        if (ranges.isEmpty() || ranges.stream().anyMatch(range -> range.key().isEmpty())) {
+        if ((ranges.isEmpty() && patterns.isEmpty())
+                || ranges.stream().anyMatch(range -> range.key().isEmpty())) {
             throw CtlException.badArguments(
-                    "subscribe needs a non-empty KEY, --prefix or --range; --prefix '' selects all keys");
+                    "subscribe needs a non-empty KEY, --prefix, --match or --range; --prefix '' selects all keys");
         }
         return ranges;
     }
