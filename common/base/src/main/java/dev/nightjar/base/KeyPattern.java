@@ -270,9 +270,8 @@ public final class KeyPattern implements Comparable<KeyPattern> {
             int mismatch = Arrays.mismatch(key, start, end, literal, 0, literal.length);
             if (mismatch >= 0) {
                 int at = start + mismatch;
-                return at == key.length || Byte.compareUnsigned(key[at], literal[mismatch]) < 0
-                        ? deadEnd(at, literal, mismatch)
-                        : deadEnd(start, null, 0);
+                boolean below = at == key.length || Byte.compareUnsigned(key[at], literal[mismatch]) < 0;
+                return below ? deadEnd(at, literal, mismatch) : deadEnd(start, null, 0);
             }
             if (index < wildcards.length) {
                 return matchWildcard(index, end);
