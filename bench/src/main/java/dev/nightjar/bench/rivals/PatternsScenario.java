@@ -63,12 +63,12 @@ public record PatternsScenario(List<Rival> rivals) implements WithRivals {
         for (Contender contender : Contender.startAll(trial, rivals)) {
             all.put(contender, PodSubscribers.open(contender.connections(), subscribers, names));
         }
-        List<List<Turns.Entry>> groups = new ArrayList<>();
+        List<List<Interleaver.Entry>> groups = new ArrayList<>();
         for (int clients : clientCounts) {
             String row = String.format(
                     Locale.ROOT, "Patterns, %,d subscribers of %,d names, %d in flight", subscribers, names, clients);
-            List<Turns.Entry> group = new ArrayList<>();
-            all.forEach((contender, pods) -> group.add(new Turns.Entry(
+            List<Interleaver.Entry> group = new ArrayList<>();
+            all.forEach((contender, pods) -> group.add(new Interleaver.Entry(
                     contender,
                     row,
                     "events",
@@ -76,22 +76,22 @@ public record PatternsScenario(List<Rival> rivals) implements WithRivals {
                     Load.closedLoop(clients, (_, i) -> pods.putUntilDelivered(i, (int) (i % names))))));
             groups.add(group);
         }
-        Turns.measure(trial, "Patterns: three members, with the mean memory of a member", groups);
+        Interleaver.measure(trial, "Patterns: three members, with the mean memory of a member", groups);
         trial.close();
     }
 
     /** Two single members get the same puts, each of which has one subscriber. */
     private static void scale(Trial trial, Target target) throws IOException, InterruptedException {
-        List<Turns.Entry> busy = new ArrayList<>();
-        List<Turns.Entry> single = new ArrayList<>();
+        List<Interleaver.Entry> busy = new ArrayList<>();
+        List<Interleaver.Entry> single = new ArrayList<>();
         for (int subscribers : List.of(1, trial.scale().pick(100, 100_000))) {
             Contender contender = Contender.start(trial, target, 1);
             var pods = PodSubscribers.open(contender.connections(), subscribers, subscribers);
             String row = String.format(Locale.ROOT, "Put beside %,d patterns, ", subscribers);
             Operation put = (_, i) -> pods.putUntilDelivered(i, 0);
-            busy.add(new Turns.Entry(contender, row + "100 in flight", "puts", 1, Load.closedLoop(CLIENTS, put)));
-            single.add(new Turns.Entry(contender, row + "1 in flight", "puts", 1, Load.closedLoop(1, put)));
+            busy.add(new Interleaver.Entry(contender, row + "100 in flight", "puts", 1, Load.closedLoop(CLIENTS, put)));
+            single.add(new Interleaver.Entry(contender, row + "1 in flight", "puts", 1, Load.closedLoop(1, put)));
         }
-        Turns.measure(trial, "Patterns: the cost of a put on one member", List.of(busy, single));
+        Interleaver.measure(trial, "Patterns: the cost of a put on one member", List.of(busy, single));
     }
 }

@@ -17,7 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 
-/** The same work on three members of each target and of each rival. All clusters run at once, and take {@link Turns}. */
+/** The same work on three members of each target and of each rival. All clusters run at once, and an {@link Interleaver} alternates them. */
 public record RivalsScenario(List<Rival> rivals) implements WithRivals {
     private static final int CLIENTS = 100;
     private static final String SECTION = "Rivals: three members, with the mean memory of a member";
@@ -50,7 +50,7 @@ public record RivalsScenario(List<Rival> rivals) implements WithRivals {
             store.fill();
             all.put(contender, store);
         }
-        Turns.measure(
+        Interleaver.measure(
                 trial,
                 SECTION,
                 List.of(
@@ -77,7 +77,7 @@ public record RivalsScenario(List<Rival> rivals) implements WithRivals {
             }
         }
         int watchers = perConnection * Contender.CONNECTIONS;
-        Turns.measure(
+        Interleaver.measure(
                 trial,
                 SECTION,
                 List.of(group(
@@ -88,14 +88,14 @@ public record RivalsScenario(List<Rival> rivals) implements WithRivals {
                         store -> Load.closedLoop(1, (_, i) -> store.putUntilDelivered(i % MEMBERS, i)))));
     }
 
-    private static List<Turns.Entry> group(
+    private static List<Interleaver.Entry> group(
             Map<Contender, CheckedStore> stores,
             String name,
             String unit,
             int unitsPerOperation,
             Function<CheckedStore, Load> load) {
         return stores.entrySet().stream()
-                .map(next -> new Turns.Entry(
+                .map(next -> new Interleaver.Entry(
                         next.getKey(), "Rivals, " + name, unit, unitsPerOperation, load.apply(next.getValue())))
                 .toList();
     }

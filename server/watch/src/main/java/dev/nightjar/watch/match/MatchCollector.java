@@ -159,7 +159,7 @@ public final class MatchCollector<M extends WatchedRange.Member<M>> {
 
     /** Returns whether the current step has used up its work budget. */
     public boolean isStepFull() {
-        return stepPairs >= PAIRS_PER_CHANGE * limits.stepChanges();
+        return stepPairs >= (long) PAIRS_PER_CHANGE * limits.stepChanges();
     }
 
     public void startStep() {

@@ -84,6 +84,30 @@ class HookProcessTest {
     }
 
     @Test
+    void reset_that_the_program_may_have_acted_on_is_followed_by_another() throws IOException {
+        api.put("a", "1");
+        for (String run : List.of("a cat", "b false", "a cat")) {
+            String[] words = run.split(" ", 2);
+            try (HookProcess hook = hook(words[0], "--state-file=state", "--", words[1])) {
+                hook.awaitOutput(words[1].equals("cat") ? "synced" : "false failed");
+                hook.await("the position", () -> words[1].equals("false") || HookProcess.read(directory.resolve("state")).contains("\"revision\":2"));
+                assertThat(hook.terminate()).isZero();
+            }
+        }
+    }
+
+    @Test
+    void stop_waits_for_the_children_of_the_program() throws IOException {
+        String child = "trap 'sleep 0.5; echo ended; exit' TERM; echo running; while :; do sleep 0.05; done";
+        try (HookProcess hook = hook("a", "--", "sh", "-c", "sh -c \"$0\"; true", child)) {
+            hook.awaitOutput("running");
+
+            assertThat(hook.terminate()).isZero();
+            assertThat(hook.output()).contains("ended");
+        }
+    }
+
+    @Test
     void printing_resumes_from_the_state_file() throws IOException {
         api.put("a", "1");
         try (HookProcess hook = hook("a", "--state-file=state")) {

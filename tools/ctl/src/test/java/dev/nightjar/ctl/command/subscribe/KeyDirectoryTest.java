@@ -172,7 +172,8 @@ class KeyDirectoryTest {
                 "./a",
                 "a\0b",
                 "x".repeat(256),
-                "x/".repeat(600) + "x",
+                "x/".repeat(32) + "x",
+("x".repeat(224) + "/").repeat(4) + "x",
                 "a" + RawText.raw(0xff),
                 "..data",
                 "..data/good",
@@ -186,7 +187,7 @@ class KeyDirectoryTest {
                 .allMatch(line -> line.contains(" has no file: "));
         assertThat(read(root)).isEqualTo(Map.of("good", "1"));
         assertThat(put("x".repeat(255), "")).isTrue();
-        assertThat(put("x/".repeat(511) + "xx", "")).isTrue();
+        assertThat(put(("y".repeat(27) + "/").repeat(31) + "y".repeat(32), "")).isTrue();
     }
 
     @Test
@@ -248,6 +249,27 @@ class KeyDirectoryTest {
         assertThat(read(root)).isEqualTo(store);
         assertThat(mode(file)).isEqualTo("rw-------");
         assertThat(root.resolve("..nightjar/lost+found")).doesNotExist();
+    }
+
+    @Test
+    void change_is_published_even_if_somebody_has_made_it_in_the_other_generation() throws IOException {
+        snapshot(Map.of("a", "1", "b", "1"));
+        directory.prepareSpare();
+        Files.delete(data().resolve("a"));
+        put("b", "2");
+
+        assertThat(delete("a")).isTrue();
+        assertThat(read(data())).isEqualTo(Map.of("b", "2"));
+    }
+
+    @Test
+    void temporary_file_that_a_kill_has_left_is_harmless() throws IOException {
+        snapshot(Map.of("a", "1"));
+        Files.createFile(data().resolveSibling("next"));
+        put("a", "2");
+        put("a", "3");
+
+        assertThat(read(root)).isEqualTo(Map.of("a", "3"));
     }
 
     private static String mode(Path path) throws IOException {

@@ -18,7 +18,7 @@ import java.util.Map;
 import org.HdrHistogram.Histogram;
 
 /** Gives clusters their load in alternating time slices, so that a change in the machine's speed affects them alike. */
-final class Turns {
+final class Interleaver {
     private static final int WARM_UP_SLICES = 15;
     private static final int MEASURED_SLICES = 10;
 
@@ -29,7 +29,7 @@ final class Turns {
      */
     record Entry(Contender contender, String row, String unit, int unitsPerOperation, Load load) {}
 
-    private Turns() {}
+    private Interleaver() {}
 
     /**
      * Warms up with all groups before it measures the first.
