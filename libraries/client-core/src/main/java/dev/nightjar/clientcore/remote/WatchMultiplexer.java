@@ -74,11 +74,8 @@ final class WatchMultiplexer {
             .setProgressRequest(WatchProgressRequest.getDefaultInstance())
             .build();
 
-    /** An empty range, to which every server responds with a rejection. */
-    private static final WatchCreateRequest PING = WatchCreateRequest.newBuilder()
-            .setKey(ByteString.copyFromUtf8("a"))
-            .setRangeEnd(ByteString.copyFromUtf8("a"))
-            .build();
+    /** Every server responds to it with a rejection. Its key is a watched one, so that no denial is audited. */
+    private WatchCreateRequest ping = emptyRange(ByteString.copyFromUtf8("a"));
 
     enum Server {
         UNKNOWN,
@@ -157,9 +154,17 @@ final class WatchMultiplexer {
         return unsent.size() + unconfirmed.size() + active.size();
     }
 
+    private static WatchCreateRequest emptyRange(ByteString key) {
+        return WatchCreateRequest.newBuilder().setKey(key).setRangeEnd(key).build();
+    }
+
     private synchronized Watcher add(Request request) {
         var watcher =
                 new Watcher(Rpc.parse(WatchRequest.parser(), request.message()).getCreateRequest());
+        ByteString key = watcher.wanted.getKey();
+        if (!key.isEmpty() && !key.equals(ZERO)) { // one zero byte would mean all keys
+            ping = emptyRange(key);
+        }
         unsent.add(watcher);
         sendCreates();
         return watcher;
@@ -234,7 +239,7 @@ final class WatchMultiplexer {
             if (size() > 0 && !stuck) {
                 requestProgress();
                 if (!progressed && unconfirmed.isEmpty()) {
-                    unsent.add(new Watcher(PING));
+                    unsent.add(new Watcher(ping));
                     sendCreates();
                 }
                 progressed = false;

@@ -126,7 +126,7 @@ public final class ResumingWatch {
                                 .setFragment(fragmented))
                         .build(),
                 shared ? Request.Kind.SHARED_WATCH : Request.Kind.WATCH,
-                mode == Mode.RECONNECT || rpc.router().failsOver());
+                isRemote());
     }
 
     private HistoryMark firstMark(Rpc.Response created) {
@@ -271,7 +271,7 @@ public final class ResumingWatch {
                         .count()
                 : incomplete.size();
         incompleteBytes = (count > 0 ? 0 : incompleteBytes) + bytes;
-        if (count == 0 && rpc.router().failsOver() && incompleteBytes > Call.MAX_WATCH_BYTES) {
+        if (count == 0 && isRemote() && incompleteBytes > Call.MAX_WATCH_BYTES) {
             String reason = "a revision does not fit into " + Call.MAX_WATCH_BYTES + " bytes";
             throw new RpcException(Status.RESOURCE_EXHAUSTED.withDescription(reason), false);
         }
@@ -374,6 +374,10 @@ public final class ResumingWatch {
             }
             resume(e.status());
         }
+    }
+
+    private boolean isRemote() {
+        return mode == Mode.RECONNECT || rpc.router().failsOver();
     }
 
     private void cancelCall() {

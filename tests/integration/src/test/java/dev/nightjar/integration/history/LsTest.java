@@ -79,7 +79,7 @@ class LsTest {
         assertThat(lines("ls")).contains("/odd/").doesNotContain("/");
         assertThat(lines("ls /odd")).containsExactly("/odd/");
         assertThat(lines("ls /odd/"))
-                .containsExactly("/odd/", "/odd/a", "/odd/a/", "/odd/a0", "\"/odd/n\\x00/\"", "/odd/\u00ff\u00ff/");
+                .containsExactly("/odd/", "/odd/a", "/odd/a/", "/odd/a0", "\"/odd/n\\x00/\"", "\"/odd/\\xff\\xff/\"");
         assertThat(lines("ls /odd/a --depth 2"))
                 .containsExactly("/odd/a", "/odd/a/", "/odd/a//", "/odd/a/c/", "/odd/a0");
         assertThat(lines("ls /odd/a/ -r")).containsExactly("/odd/a/", "/odd/a//b", "/odd/a/c/d");

@@ -90,7 +90,10 @@ class HookProcessTest {
             String[] words = run.split(" ", 2);
             try (HookProcess hook = hook(words[0], "--state-file=state", "--", words[1])) {
                 hook.awaitOutput(words[1].equals("cat") ? "synced" : "false failed");
-                hook.await("the position", () -> words[1].equals("false") || HookProcess.read(directory.resolve("state")).contains("\"revision\":2"));
+                hook.await(
+                        "the position",
+                        () -> words[1].equals("false")
+                                || HookProcess.read(directory.resolve("state")).contains("\"revision\":2"));
                 assertThat(hook.terminate()).isZero();
             }
         }

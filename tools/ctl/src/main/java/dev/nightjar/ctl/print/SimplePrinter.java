@@ -68,7 +68,8 @@ public final class SimplePrinter extends Printer {
 
     @Override
     public void listing(List<ListEntry> entries) {
-        entries.forEach(entry -> output.line(bytes(entry.getKey())));
+        entries.forEach(entry ->
+                output.line(hex ? bytes(entry.getKey()) : ByteString.copyFromUtf8(Quoted.ifNeeded(entry.getKey()))));
         output.flush();
     }
 

@@ -24,7 +24,7 @@ import java.util.Arrays;
  * are cheaper than a round trip for each entry, and shrinks among large folders.
  *
  * <p>etcd counts all keys of the requested range whatever the limit, so requesting the whole rest of the prefix would take
- * quadratic time. As in {@link dev.nightjar.clientcore.PageRange}, which cannot skip, a request therefore covers only a
+ * quadratic time. As in {@link dev.nightjar.clientcore.PageRange}, a request therefore covers only a
  * window: the keys that share some bytes with its start. The window narrows while it has many keys. When it is exhausted,
  * the adjacent one follows, which is wider if this one had few keys.
  */

@@ -127,7 +127,8 @@ final class Feed implements AutoCloseable {
                 response.getResetBuilder()
                         .setReason(Reset.Reason.valueOf(reset.reason().name()));
             case SubscriptionMessage.SnapshotChunk chunk ->
-                chunk.entries().forEach(entry -> response.getSnapshotBuilder().addKvs(message(entry)));
+                response.getSnapshotBuilder()
+                        .addAllKvs(chunk.entries().stream().map(Feed::message).toList());
             case SubscriptionMessage.Synced _ -> response.getSyncedBuilder();
             case SubscriptionMessage.Bookmark _ -> response.getBookmarkBuilder();
             case SubscriptionMessage.Changes changes -> {

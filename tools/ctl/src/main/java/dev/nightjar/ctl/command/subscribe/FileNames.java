@@ -28,8 +28,10 @@ final class FileNames {
     /** NAME_MAX of the usual file systems. */
     static final int MAX_SEGMENT_BYTES = 255;
 
-    /** Leaves room within PATH_MAX for the directory, and for a link that first ascends all segments. */
-    static final int MAX_NAME_BYTES = 1024;
+    /** With {@link #MAX_SEGMENTS}, keeps the target of a link below 1,024 bytes, the limit of XFS and macOS. */
+    static final int MAX_NAME_BYTES = 900;
+
+    private static final int MAX_SEGMENTS = 32;
 
     private FileNames() {}
 
@@ -55,6 +57,9 @@ final class FileNames {
             return "it would be an absolute path";
         }
         String[] segments = text.split("/", -1);
+        if (segments.length > MAX_SEGMENTS) {
+            return "it has more than " + MAX_SEGMENTS + " segments";
+        }
         if (segments[0].equals(DATA) || segments[0].equals(PRIVATE)) {
             return segments[0] + " is reserved";
         }

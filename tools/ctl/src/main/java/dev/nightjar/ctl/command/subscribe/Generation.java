@@ -124,6 +124,14 @@ final class Generation {
         return visibleDigest == other.visibleDigest;
     }
 
+    /** Returns whether both have the same file of this name, or neither has one. */
+    boolean agreesWith(Generation other, Path name) throws IOException {
+        boolean exists = hasFile(name);
+        return exists == other.hasFile(name)
+                && (!exists
+                        || Files.isSameFile(files().resolve(name), other.files().resolve(name)));
+    }
+
     boolean isSameAs(Generation other) {
         return looksLike(other) && shadowedDigest == other.shadowedDigest;
     }
@@ -277,6 +285,7 @@ final class Generation {
         Files.move(root, renamed, ATOMIC_MOVE);
         root = renamed;
         Files.deleteIfExists(root.resolve(RECORD));
+        Files.deleteIfExists(root.resolve("next")); // left by a kill
     }
 
     void writeRecord(Position position) throws IOException {

@@ -57,6 +57,10 @@ final class Hook implements Closeable {
     private @Nullable Position reached;
 
     private int failures;
+
+    /** The size of the input at the first of the current failures. */
+    private long firstFailedBytes;
+
     private long retryAtNanos;
     private long savedAtNanos;
 
@@ -136,7 +140,7 @@ final class Hook implements Closeable {
 
     private void receive() throws IOException, InterruptedException {
         Duration timeout = failures > 0 ? Duration.ofNanos(retryAtNanos - now()) : IDLE_SAVE_INTERVAL;
-        if (failures > 0 && input.size() >= Backlog.MAX_BYTES) {
+        if (failures > 0 && isInputFull()) {
             pause(timeout);
             return;
         }
@@ -150,11 +154,18 @@ final class Hook implements Closeable {
             batch.forEach(response -> {
                 reportReset(response);
                 if (program != null) {
+                    if (state != null && response.hasReset()) {
+                        state.save(Position.NONE); // the program is about to drop what the saved position refers to
+                    }
                     lines.visit(response);
                 }
             });
             reached = batch.position();
         }
+    }
+
+    private boolean isInputFull() throws IOException {
+        return input.size() - firstFailedBytes >= Backlog.MAX_BYTES;
     }
 
     private void reportReset(SubscribeResponse response) {
@@ -199,16 +210,19 @@ final class Hook implements Closeable {
             failures = 0;
             backoff.reset();
         } else if (!stop.isDone()) {
-            failures++;
+            if (failures++ == 0) {
+                firstFailedBytes = input.size();
+            }
             long delayMillis = backoff.nextMillis(random);
             retryAtNanos = now() + TimeUnit.MILLISECONDS.toNanos(delayMillis);
             console.notice(String.format(
                     Locale.ROOT,
-                    "%s failed (%s) at attempt %d; retrying in %.1fs",
+                    "%s failed (%s) at attempt %d; retrying in %.1fs%s",
                     handler.name(),
                     failure,
                     failures,
-                    delayMillis / 1e3));
+                    delayMillis / 1e3,
+                    isInputFull() ? " without newer changes, because the input is full" : ""));
         }
         return failure == null;
     }

@@ -107,6 +107,10 @@ final class HookLock implements Closeable {
         }
     }
 
+    static boolean isRunning(ProcessHandle process) {
+        return process.isAlive() && !identity(process.pid()).isEmpty();
+    }
+
     /** Returns a text that differs for a process that reuses the ID, and is empty for one that has exited. */
     private static String identity(long pid) {
         if (!Files.exists(PROC.resolve("self/stat"))) {

@@ -260,7 +260,8 @@ final class KeyDirectory implements Closeable {
         if (isSnapshot && previous != null && !justVerified) {
             drifted = previous.verify() == null;
         }
-        if (previous == null ? !next.isEmpty() : !next.looksLike(previous)) {
+        boolean differs = previous == null ? !next.isEmpty() : differs(next, previous, isSnapshot);
+        if (differs) {
             markUnacknowledged();
         }
         long before = links.modifications();
@@ -279,7 +280,7 @@ final class KeyDirectory implements Closeable {
         });
         next.writeRecord(position);
         Generation current;
-        if (previous != null && !drifted && next.isSameAs(previous)) {
+        if (previous != null && !drifted && !differs && next.isSameAs(previous)) {
             current = previous;
             current.writeRecord(position);
             spare = next;
@@ -317,6 +318,15 @@ final class KeyDirectory implements Closeable {
         if (links.modifications() != before) {
             markUnacknowledged();
         }
+    }
+
+    /** The digests miss a change that somebody has already made by hand while {@code next} was published. */
+    private boolean differs(Generation next, Generation previous, boolean isSnapshot) throws IOException {
+        AtomicBoolean differs = new AtomicBoolean(!next.looksLike(previous));
+        if (!differs.get() && !isSnapshot) {
+            changed.forEach(name -> differs.compareAndSet(false, !next.agreesWith(previous, name)));
+        }
+        return differs.get();
     }
 
     private void swap(Generation next) throws IOException {

@@ -12,6 +12,7 @@ import dev.nightjar.cli.text.Quoted;
 import dev.nightjar.fs.OwnerOnlyFiles;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.FileSystemException;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -74,6 +75,7 @@ final class KeyLinks {
     /** Creates the link for a key unless it exists. Returns what prevents that, or null. */
     @Nullable
     String add(Path name) throws IOException {
+        Path deepest = directory;
         try {
             for (int depth = 1; depth < name.getNameCount(); depth++) {
                 Path parent = name.subpath(0, depth);
@@ -84,6 +86,7 @@ final class KeyLinks {
                 } else if (kind != Entries.Kind.DIRECTORY) {
                     return inTheWay(parent);
                 }
+                deepest = directory.resolve(parent);
             }
             Entries.Kind kind = Entries.kind(directory.resolve(name));
             if (kind == Entries.Kind.ABSENT) {
@@ -92,7 +95,10 @@ final class KeyLinks {
                 return null;
             }
             return kind == Entries.Kind.LINK && isOurLink(name) ? null : inTheWay(name);
-        } catch (AccessDeniedException _) {
+        } catch (FileSystemException e) { // a read-only mount has no exception of its own
+            if (!(e instanceof AccessDeniedException) && Files.isWritable(deepest)) {
+                throw e;
+            }
             return "its directory is not writable";
         }
     }

@@ -37,6 +37,8 @@ final class Program {
     /** How long a program may take to end after SIGTERM. Shorter than what systemd and Kubernetes give the hook. */
     private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
 
+    private static final Duration STOP_POLL_INTERVAL = Duration.ofMillis(10);
+
     /** As in a shell. */
     private static final int CANNOT_RUN = 127;
 
@@ -143,15 +145,21 @@ final class Program {
 
     /** Includes the children, because a shell neither forwards a signal nor handles it while it waits for one. */
     private void terminate(Process process) throws InterruptedException {
-        List<ProcessHandle> children = process.descendants().toList();
-        process.destroy();
-        children.forEach(ProcessHandle::destroy);
-        if (!process.waitFor(STOP_TIMEOUT)) {
-            console.notice(name() + " has not ended " + STOP_TIMEOUT.toSeconds() + "s after SIGTERM; killing it");
-            children = Stream.concat(children.stream(), process.descendants()).toList();
-            process.destroyForcibly();
-            children.forEach(ProcessHandle::destroyForcibly);
-            process.waitFor(STOP_TIMEOUT);
+        List<ProcessHandle> all = Stream.concat(Stream.of(process.toHandle()), process.descendants())
+                .toList();
+        all.forEach(ProcessHandle::destroy);
+        long deadlineNanos = console.nanoTime().getAsLong() + STOP_TIMEOUT.toNanos();
+        while (all.stream().anyMatch(HookLock::isRunning)) {
+            if (console.nanoTime().getAsLong() - deadlineNanos > 0) {
+                console.notice(name() + " has not ended " + STOP_TIMEOUT.toSeconds() + "s after SIGTERM; killing it");
+                all.stream()
+                        .flatMap(member -> Stream.concat(Stream.of(member), member.descendants()))
+                        .toList()
+                        .forEach(ProcessHandle::destroyForcibly);
+                break;
+            }
+            console.pause().accept(STOP_POLL_INTERVAL);
         }
+        process.waitFor(STOP_TIMEOUT);
     }
 }

@@ -173,7 +173,7 @@ class KeyDirectoryTest {
                 "a\0b",
                 "x".repeat(256),
                 "x/".repeat(32) + "x",
-("x".repeat(224) + "/").repeat(4) + "x",
+                ("x".repeat(224) + "/").repeat(4) + "x",
                 "a" + RawText.raw(0xff),
                 "..data",
                 "..data/good",
