@@ -73,7 +73,7 @@ public record PatternsScenario(List<Rival> rivals) implements WithRivals {
                     row,
                     "events",
                     subscribers / names,
-                    Load.closedLoop(clients, (_, i) -> pods.putUntilDelivered(i, (int) (i % names))))));
+                    Load.closedLoop(clients, (client, i) -> pods.putUntilDelivered(client, i, (int) (i % names))))));
             groups.add(group);
         }
         Interleaver.measure(trial, "Patterns: three members, with the mean memory of a member", groups);
@@ -88,7 +88,7 @@ public record PatternsScenario(List<Rival> rivals) implements WithRivals {
             Contender contender = Contender.start(trial, target, 1);
             var pods = PodSubscribers.open(contender.connections(), subscribers, subscribers);
             String row = String.format(Locale.ROOT, "Put beside %,d patterns, ", subscribers);
-            Operation put = (_, i) -> pods.putUntilDelivered(i, 0);
+            Operation put = (client, i) -> pods.putUntilDelivered(client, i, 0);
             busy.add(new Interleaver.Entry(contender, row + "100 in flight", "puts", 1, Load.closedLoop(CLIENTS, put)));
             single.add(new Interleaver.Entry(contender, row + "1 in flight", "puts", 1, Load.closedLoop(1, put)));
         }

@@ -19,7 +19,6 @@ import java.util.concurrent.atomic.AtomicLong;
 /** Subscribers of one pod's name on any node, and the puts that they receive. Thread-safe. */
 final class PodSubscribers {
     private static final Dataset DATA = new Dataset(ByteString.EMPTY);
-    private static final int NODES = 100;
 
     private final List<Connection> connections;
     private final int subscribersPerName;
@@ -58,14 +57,18 @@ final class PodSubscribers {
         return ByteString.copyFromUtf8(String.join(connection.separator(), "nodes", node, "pods", "pod-" + name));
     }
 
-    /** Puts a new value, and completes when it is acknowledged and every subscriber of the name has it. */
-    CompletableFuture<?> putUntilDelivered(long sequence, int name) {
+    /**
+     * Puts a new value, and completes when it is acknowledged and every subscriber of the name has it.
+     *
+     * @param node must have no other put in flight, because NATS KV drops a value that is overwritten before its delivery
+     */
+    CompletableFuture<?> putUntilDelivered(int node, long sequence, int name) {
         ByteString value = DATA.value(puts.incrementAndGet());
         var delivery = new Delivery(name, new AtomicInteger(subscribersPerName), new CompletableFuture<>());
         deliveries.put(value, delivery);
         Connection connection = connections.get((int) (sequence % connections.size()));
         return connection
-                .put(path(connection, "node-" + sequence % NODES, name), value)
+                .put(path(connection, "node-" + node, name), value)
                 .thenCompose(_ -> CompletableFuture.anyOf(failure, delivery.done()));
     }
 
