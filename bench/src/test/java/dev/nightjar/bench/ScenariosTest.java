@@ -305,7 +305,7 @@ class ScenariosTest {
         assertThat(Report.write(Results.read(directory), directory))
                 .content()
                 .containsPattern("20 subscribers of 10 names, 1 in flight, events/s \\| [\\d.,]+ \\|")
-                .containsPattern("Put beside 100 patterns, 1 in flight, puts/s \\| [\\d.,]+ \\|");
+                .containsPattern("Put, subscribers of patterns: 100, 1 in flight, puts/s \\| [\\d.,]+ \\|");
         assertNothingIsLeft();
     }
 

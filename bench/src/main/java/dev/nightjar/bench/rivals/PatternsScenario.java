@@ -87,7 +87,7 @@ public record PatternsScenario(List<Rival> rivals) implements WithRivals {
         for (int subscribers : List.of(1, trial.scale().pick(100, 100_000))) {
             Contender contender = Contender.start(trial, target, 1);
             var pods = PodSubscribers.open(contender.connections(), subscribers, subscribers);
-            String row = String.format(Locale.ROOT, "Put beside %,d patterns, ", subscribers);
+            String row = String.format(Locale.ROOT, "Put, subscribers of patterns: %,d, ", subscribers);
             Operation put = (client, i) -> pods.putUntilDelivered(client, i, 0);
             busy.add(new Interleaver.Entry(contender, row + "100 in flight", "puts", 1, Load.closedLoop(CLIENTS, put)));
             single.add(new Interleaver.Entry(contender, row + "1 in flight", "puts", 1, Load.closedLoop(1, put)));

@@ -19,4 +19,5 @@ record SubscribeContext(
         RequestObserver observer,
         int maxKeyBytes,
         MinReadRate minReadRate,
-        ChunkSender.Readers readers) {}
+        ChunkSender.Readers readers,
+        BookmarkTimers bookmarks) {}

@@ -16,8 +16,6 @@ import dev.nightjar.state.cluster.Timeline;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
 import java.util.Objects;
-import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -37,11 +35,8 @@ import org.slf4j.LoggerFactory;
  * <p>A waiting subscriber has neither a view nor a watcher. A {@link ChunkSender} sends the snapshot,
  * a {@link ChangeFeed} sends the changes, and a {@link SnapshotPin} keeps compaction from coming between them.
  */
-final class Subscriber implements SubscriptionControl {
+final class Subscriber implements SubscriptionControl, BookmarkTimers.Stream {
     private static final Logger LOG = LoggerFactory.getLogger(Subscriber.class);
-
-    /** The bookmark timer expires only at this many points in an interval. */
-    private static final int TICKS_PER_INTERVAL = 500;
 
     private final RawCall call;
     private final Authorization authorization;
@@ -61,7 +56,7 @@ final class Subscriber implements SubscriptionControl {
     private @Nullable Registration feedRegistration;
     private @Nullable ChunkSender snapshot;
     private @Nullable SnapshotPin pin;
-    private @Nullable Future<?> bookmarkTimer;
+    private BookmarkTimers.@Nullable Timer bookmarkTimer;
     private boolean awaitingBarrier;
     private boolean closed;
 
@@ -95,7 +90,7 @@ final class Subscriber implements SubscriptionControl {
      */
     void open() {
         context.observer().onSubscriptionCountChanged(1);
-        scheduleBookmark(options.bookmarkIntervalNanos());
+        bookmarkTimer = context.bookmarks().start(this, options.bookmarkIntervalNanos());
         if (initialResetReason() == null) {
             advance();
             return;
@@ -207,19 +202,15 @@ final class Subscriber implements SubscriptionControl {
         }
     }
 
-    /** Rounds the deadline up, so that the bookmarks of many subscribers share a wake-up and a flush. */
-    private void scheduleBookmark(long minNanos) {
-        long tickNanos = options.bookmarkIntervalNanos() / TICKS_PER_INTERVAL;
-        long delayNanos = minNanos + Math.floorMod(-(System.nanoTime() + minNanos), tickNanos);
-        bookmarkTimer = call.eventLoop().schedule(() -> run(this::onBookmarkTimer), delayNanos, TimeUnit.NANOSECONDS);
+    @Override
+    public long idleNanos() {
+        return responses.idleNanos();
     }
 
-    /** Responses do not reset the timer, which would cost a timer operation for each of them. */
-    private void onBookmarkTimer() {
-        long remainingNanos = options.bookmarkIntervalNanos() - responses.idleNanos();
-        scheduleBookmark(remainingNanos > 0 ? remainingNanos : options.bookmarkIntervalNanos());
-        if (remainingNanos <= 0 && feed != null) {
-            feed.sendBookmark();
+    @Override
+    public void onIdle() {
+        if (feed != null) {
+            run(feed::sendBookmark);
         }
     }
 
@@ -255,7 +246,7 @@ final class Subscriber implements SubscriptionControl {
         closed = true;
         release();
         if (bookmarkTimer != null) {
-            bookmarkTimer.cancel(false);
+            bookmarkTimer.cancel();
         }
         permit.close();
         context.observer().onSubscriptionCountChanged(-1);

@@ -57,10 +57,10 @@ public final class SubscriptionServer implements MethodRegistry.Service {
     }
 
     RawCall.Listener subscribe(RawCall call, Authorization authorization) {
-        return new SubscribeCall(call, authorization, contexts.computeIfAbsent(call.eventLoop(), _ -> newContext()));
+        return new SubscribeCall(call, authorization, contexts.computeIfAbsent(call.eventLoop(), this::newContext));
     }
 
-    private SubscribeContext newContext() {
+    private SubscribeContext newContext(EventLoop eventLoop) {
         return new SubscribeContext(
                 reads,
                 shards,
@@ -68,6 +68,7 @@ public final class SubscriptionServer implements MethodRegistry.Service {
                 observer,
                 maxKeyBytes,
                 minReadRate,
-                new ChunkSender.Readers(reads.executor(), MAX_CHUNK_READS));
+                new ChunkSender.Readers(reads.executor(), MAX_CHUNK_READS),
+                new BookmarkTimers(eventLoop));
     }
 }

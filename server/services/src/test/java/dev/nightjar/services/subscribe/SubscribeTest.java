@@ -137,6 +137,26 @@ final class SubscribeTest {
     }
 
     @Test
+    void idle_streams_keep_getting_bookmarks_while_others_with_their_interval_come_and_go() throws Exception {
+        List<TestSubscription> subscriptions = new ArrayList<>();
+        for (int i = 0; i < 200; i++) {
+            subscriptions.add(member.subscribe(prefixes(i % 3 == 0 ? "a" : "b").setBookmarkIntervalMs(20))
+                    .synced());
+        }
+        for (int round = 0; round < 3; round++) {
+            for (int i = 0; i < 50; i++) {
+                subscriptions.removeFirst().responses.cancel();
+            }
+            member.put("a", "1");
+            member.put("c", "1");
+            for (TestSubscription subscription : subscriptions) {
+                assertThat(subscription.readTo(3 + 2 * round).getLast().getResumeRevision())
+                        .isEqualTo(3 + 2 * round);
+            }
+        }
+    }
+
+    @Test
     void empty_ranges_have_no_snapshot_chunk() throws Exception {
         assertThat(describe(member.subscribe(prefixes("a", "c")).readTo(1)))
                 .containsExactly("reset INITIAL", "synced @1");

@@ -53,9 +53,6 @@ final class FileNames {
         if (!CHARSET.equals(UTF_8) && text.length() != name.size()) {
             return "it is not ASCII, and the locale is not UTF-8";
         }
-        if (text.startsWith("/")) {
-            return "it would be an absolute path";
-        }
         String[] segments = text.split("/", -1);
         if (segments.length > MAX_SEGMENTS) {
             return "it has more than " + MAX_SEGMENTS + " segments";

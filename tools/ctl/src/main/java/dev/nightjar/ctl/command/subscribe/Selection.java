@@ -8,7 +8,6 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.ByteString;
 import dev.nightjar.Subscription;
 import dev.nightjar.base.KeyPattern;
-import dev.nightjar.cli.text.Quoted;
 import dev.nightjar.cli.text.RawText;
 import dev.nightjar.ctl.connection.CtlException;
 import dev.nightjar.ctl.connection.JavaClient;
@@ -96,7 +95,7 @@ final class Selection {
         try {
             return KeyPattern.parse(new byte[0], text.toByteArray());
         } catch (IllegalArgumentException e) {
-            throw CtlException.badArguments("--match " + Quoted.of(pattern) + ": " + e.getMessage());
+            throw CtlException.badArguments("--match '" + pattern + "': " + e.getMessage());
         }
     }
 

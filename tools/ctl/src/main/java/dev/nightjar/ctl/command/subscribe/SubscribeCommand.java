@@ -5,6 +5,7 @@
 package dev.nightjar.ctl.command.subscribe;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.AuthException;
 import dev.nightjar.InvalidRequestException;
 import dev.nightjar.Subscription;
 import dev.nightjar.cli.Platform;
@@ -17,6 +18,8 @@ import dev.nightjar.ctl.connection.ExitCode;
 import dev.nightjar.ctl.print.Printer;
 import dev.nightjar.fs.FileErrors;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -89,9 +92,24 @@ public final class SubscribeCommand extends CtlCommand {
                 runHook(context, subscription, keys, command);
             }
         } catch (IOException e) {
+            if (into != null && e instanceof NoSuchFileException && !Files.exists(into.resolve(FileNames.PRIVATE))) {
+                throw new CtlException(
+                        ExitCode.IO,
+                        into + " or its content is missing; a restart builds it again (" + FileErrors.describe(e) + ")",
+                        e);
+            }
             throw new CtlException(ExitCode.IO, FileErrors.describe(e), e);
         } catch (InterruptedException e) {
             throw CtlException.interrupted(e);
+        } catch (AuthException e) {
+            throw subscription.patterns().isEmpty()
+                            || !String.valueOf(e.getMessage()).contains("permission denied")
+                    ? e
+                    : new CtlException(
+                            ExitCode.ERROR,
+                            e.getMessage()
+                                    + "; a pattern needs read permission for all keys that start with the text before its first *",
+                            e);
         } catch (InvalidRequestException e) {
             if (stateFile != null
                     && resumeToken.isEmpty()
