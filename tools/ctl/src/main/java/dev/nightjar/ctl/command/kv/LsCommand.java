@@ -41,7 +41,7 @@ import picocli.CommandLine.Parameters;
         })
 public final class LsCommand extends CtlCommand {
 
-    @Parameters(paramLabel = "PREFIX", arity = "0..*")
+    @Parameters(paramLabel = "[PREFIX]", arity = "0..*")
     private List<String> arguments = List.of();
 
     @Option(
