@@ -67,7 +67,7 @@ class HookProcessTest {
 
             assertThat(hook.terminate()).isZero();
             assertThat(hook.output()).contains("stopped");
-            assertThat(directory.resolve("state")).doesNotExist();
+            assertThat(directory.resolve("state")).content().contains("\"revision\":0");
             assertThat(directory.resolve(".state.nightjar-input")).doesNotExist();
         }
     }

@@ -24,7 +24,9 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HexFormat;
+import java.util.Objects;
 import java.util.zip.CRC32;
+import org.jspecify.annotations.Nullable;
 
 /** The file of {@code --state-file}, locked against other hooks. Not thread-safe. */
 final class StateFile implements Closeable {
@@ -34,12 +36,14 @@ final class StateFile implements Closeable {
 
     private final Path file;
     private final HookLock lock;
+    private boolean isSaved;
     private Position position;
 
-    private StateFile(Path file, HookLock lock, Position position) {
+    private StateFile(Path file, HookLock lock, @Nullable Position saved) {
         this.file = file;
         this.lock = lock;
-        this.position = position;
+        isSaved = saved != null;
+        position = Objects.requireNonNullElse(saved, Position.NONE);
     }
 
     /** Locks and reads a file. One that is missing or empty has no position. */
@@ -65,9 +69,9 @@ final class StateFile implements Closeable {
         return file.resolveSibling("." + file.getFileName() + ".nightjar-" + purpose);
     }
 
-    private static Position read(Path file) throws IOException {
+    private static @Nullable Position read(Path file) throws IOException {
         if (!Files.exists(file)) {
-            return Position.NONE;
+            return null;
         }
         if (Files.size(file) > MAX_BYTES) {
             throw unusable(file, "it is too large to be one");
@@ -79,7 +83,7 @@ final class StateFile implements Closeable {
             throw unusable(file, "it is not JSON in UTF-8");
         }
         if (json.isJsonNull()) {
-            return Position.NONE;
+            return null;
         }
         if (json instanceof JsonObject object
                 && object.get("revision") instanceof JsonPrimitive revision
@@ -113,13 +117,18 @@ final class StateFile implements Closeable {
         return lock;
     }
 
+    /** Returns whether the file is missing or empty, unlike one whose position a reset has cleared. */
+    boolean isBlank() {
+        return !isSaved;
+    }
+
     Position position() {
         return position;
     }
 
     /** Replaces the file atomically and durably, unless it has this position already. */
     void save(Position reached) throws IOException {
-        if (reached.equals(position)) {
+        if (isSaved && reached.equals(position)) {
             return;
         }
         JsonObject json = new JsonObject();
@@ -138,6 +147,7 @@ final class StateFile implements Closeable {
         }
         Entries.syncDirectory(file.resolveSibling("."));
         position = reached;
+        isSaved = true;
     }
 
     @Override

@@ -187,6 +187,6 @@ public final class SubscribeCommand extends CtlCommand {
 
     /** A saved position takes precedence, so that a service can be restarted with the same arguments. */
     private Position start(@Nullable StateFile state) {
-        return state == null || state.position().isNone() ? new Position(0, resumeToken) : state.position();
+        return state == null || state.isBlank() ? new Position(0, resumeToken) : state.position();
     }
 }

@@ -41,6 +41,20 @@ class StateFileTest {
         assertThat(read()).isEqualTo(POSITION);
     }
 
+    /** Only a blank file lets {@code --resume-token} apply. */
+    @Test
+    void cleared_position_differs_from_a_blank_file() throws IOException {
+        Files.delete(file);
+        try (StateFile state = StateFile.open(file)) {
+            assertThat(state.isBlank()).isTrue();
+            state.save(Position.NONE);
+        }
+        try (StateFile state = StateFile.open(file)) {
+            assertThat(state.isBlank()).isFalse();
+            assertThat(state.position()).isEqualTo(Position.NONE);
+        }
+    }
+
     @ParameterizedTest
     @ValueSource(strings = {"", "\r\n"})
     void empty_file_has_no_position(String content) throws IOException {
