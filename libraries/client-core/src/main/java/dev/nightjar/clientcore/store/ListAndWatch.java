@@ -13,6 +13,7 @@ import dev.nightjar.InvalidRequestException;
 import dev.nightjar.KeyRange;
 import dev.nightjar.KeyValue;
 import dev.nightjar.Op;
+import dev.nightjar.ResponseTooLargeException;
 import dev.nightjar.Subscription;
 import dev.nightjar.SubscriptionMessage;
 import dev.nightjar.SubscriptionMessage.Bookmark;
@@ -130,7 +131,11 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
     private SubscriptionMessage start(String token) {
         HistoryMark resumed = parse(token);
         if (resumed != null) {
-            watchFrom(resumed);
+            try {
+                watchFrom(resumed);
+            } catch (ResponseTooLargeException e) { // the refusal of a backlog can overtake the created response
+                return reset(Reset.Reason.COMPACTED);
+            }
             if (Rpc.join(resumed.verify(rpc, messages))) {
                 return new Bookmark(mark.revision(), token);
             }
