@@ -22,7 +22,7 @@ import java.util.Objects;
 /**
  * The permissions of {@code --mode}, which apply regardless of the umask.
  *
- * @param file the mode of files; whoever may read them may also list the directories
+ * @param file the mode of files; directories get the read and execute bits where it has a read bit
  */
 record FileModes(int file) {
     private static final String MODE = "unix:mode";

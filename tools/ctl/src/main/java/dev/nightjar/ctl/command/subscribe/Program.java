@@ -91,7 +91,7 @@ final class Program {
      * Runs the program once, and returns why it failed, or null if it succeeded. A run that was told to stop has not
      * succeeded whatever its exit code, because a program that handles the signal may exit with 0 halfway through.
      *
-     * @param locks are told about the process
+     * @param locks record the program's process ID, so that the next hook can wait for an orphan
      */
     @Nullable
     String run(Spool input, List<HookLock> locks, CompletableFuture<?> stop) throws IOException, InterruptedException {
