@@ -25,8 +25,8 @@ import org.jspecify.annotations.Nullable;
 public final class Errors {
     public static final Status SERVER_STOPPED = Status.UNAVAILABLE.withDescription("etcdserver: server stopped");
     public static final Status CLIENT_CLOSED = Status.UNAVAILABLE.withDescription("the client is closed");
-    public static final Status WATCHER_BEHIND = Status.UNAVAILABLE.withDescription(
-            "the watcher is too slow for the stream that it shares with other watchers");
+    public static final Status WATCHER_BEHIND =
+            Status.ABORTED.withDescription("the watcher is too slow for the stream that it shares with other watchers");
     public static final String COMPACTED = "etcdserver: mvcc: required revision has been compacted";
     public static final String FUTURE_REVISION = "etcdserver: mvcc: required revision is a future revision";
     public static final String NOT_FOR_LEARNERS = "etcdserver: rpc not supported for learner";

@@ -13,7 +13,6 @@ import dev.nightjar.InvalidRequestException;
 import dev.nightjar.KeyRange;
 import dev.nightjar.KeyValue;
 import dev.nightjar.Op;
-import dev.nightjar.ResponseTooLargeException;
 import dev.nightjar.Subscription;
 import dev.nightjar.SubscriptionMessage;
 import dev.nightjar.SubscriptionMessage.Bookmark;
@@ -133,7 +132,7 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
         if (resumed != null) {
             try {
                 watchFrom(resumed);
-            } catch (ResponseTooLargeException e) { // the refusal of a backlog can overtake the created response
+            } catch (CompactedException e) {
                 return reset(Reset.Reason.COMPACTED);
             }
             if (Rpc.join(resumed.verify(rpc, messages))) {

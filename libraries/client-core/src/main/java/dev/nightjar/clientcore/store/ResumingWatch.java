@@ -100,13 +100,21 @@ public final class ResumingWatch {
         nextRevision = wanted.getStartRevision();
     }
 
-    /** Creates a watcher, and waits until it is registered. Throws like {@link Rpc#call(Request)}. */
+    /** Creates a watcher, and waits until it is registered. Throws like {@link Rpc#await}. */
     static ResumingWatch open(Rpc rpc, WatchCreateRequest wanted, Mode mode) {
         var watch = new ResumingWatch(rpc, wanted, mode);
-        Rpc.Response created = rpc.call(watch.request());
-        watch.call = created.call();
-        watch.onRegistered(watch.firstMark(created));
-        return watch;
+        while (true) {
+            try {
+                Rpc.Response created = rpc.await(watch.request());
+                watch.call = created.call();
+                watch.onRegistered(watch.firstMark(created));
+                return watch;
+            } catch (RpcException e) {
+                if (!watch.adaptTo(e.status())) {
+                    throw e;
+                }
+            }
+        }
     }
 
     /** Creates a watcher of the mode {@link Mode#RECONNECT} without waiting. {@link #poll} reports a rejection. */
@@ -310,13 +318,26 @@ public final class ResumingWatch {
     }
 
     private void onEnd(Status status) {
-        if (Errors.isResponseTooLarge(status) && !fragmented && mode != Mode.SINGLE_STREAM) {
-            fragmented = true;
-        } else if (Errors.isResponseTooLarge(status) || !resumesAfter(status)) {
+        if (!adaptTo(status) && !resumesAfter(status)) {
             throw new RpcException(status, false);
         }
-        shared &= !status.equals(Errors.WATCHER_BEHIND);
         resume(status);
+    }
+
+    /**
+     * Changes the next request if a backlog has ended the stream, which can happen even before the watcher is confirmed.
+     * Returns false if the cause is another, or nothing is left to change.
+     */
+    private boolean adaptTo(Status status) {
+        if (shared && status.equals(Errors.WATCHER_BEHIND)) {
+            shared = false;
+            return true;
+        }
+        if (!fragmented && mode != Mode.SINGLE_STREAM && Errors.isResponseTooLarge(status)) {
+            fragmented = true;
+            return true;
+        }
+        return false;
     }
 
     private void resume(Status cause) {
@@ -369,7 +390,7 @@ public final class ResumingWatch {
             if (e.getCause() instanceof CompactedException diverged) {
                 throw diverged;
             }
-            if (!Errors.isTransient(e.status()) || !resumesAfter(e.status())) {
+            if (!adaptTo(e.status()) && !(Errors.isTransient(e.status()) && resumesAfter(e.status()))) {
                 throw e;
             }
             resume(e.status());

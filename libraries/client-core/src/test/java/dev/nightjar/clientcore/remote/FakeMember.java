@@ -56,6 +56,9 @@ final class FakeMember {
     /** A watch response with more events stands for one that is too large for the client. */
     int maxWatchEvents = Integer.MAX_VALUE;
 
+    /** Whether such a response ends the call before the earlier ones are delivered. */
+    boolean refusesEarly;
+
     boolean holdsHealthChecks;
     int openedChannels;
     int openedStreams;
@@ -184,7 +187,9 @@ final class FakeMember {
         }
 
         private void deliver() {
-            if (responses.element() instanceof WatchResponse response && response.getEventsCount() > maxWatchEvents) {
+            if (responses.stream()
+                    .limit(refusesEarly ? responses.size() : 1)
+                    .anyMatch(next -> next instanceof WatchResponse batch && batch.getEventsCount() > maxWatchEvents)) {
                 end(Status.RESOURCE_EXHAUSTED.withDescription("gRPC message exceeds maximum size"));
             } else if (demand > 0) {
                 demand--;

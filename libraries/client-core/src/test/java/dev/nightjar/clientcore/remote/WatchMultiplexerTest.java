@@ -110,6 +110,27 @@ class WatchMultiplexerTest {
         assertThat(first.hasFragmentingWatcher()).isFalse();
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void oversized_backlog_arrives_even_if_it_ends_the_stream_before_the_watcher_is_confirmed(boolean resuming) {
+        first.maxWatchEvents = 5;
+        first.refusesEarly = true;
+        long start = history.revision + 1;
+        RecordedWatch earlier = resuming ? watch("a") : null;
+        history.put(ByteString.EMPTY, "a1", "a2", "a3", "a4", "a5", "a6");
+        assertCatchUp(earlier != null ? earlier : new RecordedWatch(cluster, "a", start));
+    }
+
+    @Test
+    void backlog_that_is_oversized_even_in_fragments_fails_the_watcher_like_a_compaction() {
+        first.maxWatchEvents = 1;
+        first.refusesEarly = true;
+        history.put(ByteString.EMPTY, "a1", "a2");
+        var watch = new RecordedWatch(cluster, "a", history.revision);
+        clock.advance(ofSeconds(5));
+        assertThat(watch.errors).singleElement().isInstanceOf(CompactedException.class);
+    }
+
     @Test
     void slow_watcher_buffers_little_delays_no_other_and_returns_to_the_shared_stream() {
         RecordedWatch slow = watch("a");
