@@ -6,6 +6,7 @@ package dev.nightjar.ctl.command.kv;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.clientcore.Errors;
+import dev.nightjar.clientcore.PageRange;
 import dev.nightjar.clientcore.RpcException;
 import dev.nightjar.ctl.connection.KeyRange;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
@@ -14,7 +15,6 @@ import dev.nightjar.proto.mvccpb.KeyValue;
 import dev.nightjar.proto.v1.ListEntry;
 import dev.nightjar.proto.v1.ListKeysRequest;
 import dev.nightjar.proto.v1.ListKeysResponse;
-import java.util.Arrays;
 
 /**
  * Produces the pages of {@code Keys.ListKeys} from keys-only Range requests, for a server that lacks that method. Not
@@ -22,11 +22,6 @@ import java.util.Arrays;
  *
  * <p>Each request starts after the last key or folder of the previous one. Its limit grows while the keys that it returns
  * are cheaper than a round trip for each entry, and shrinks among large folders.
- *
- * <p>etcd counts all keys of the requested range whatever the limit, so requesting the whole rest of the prefix would take
- * quadratic time. As in {@link dev.nightjar.clientcore.PageRange}, a request therefore covers only a
- * window: the keys that share some bytes with its start. The window narrows while it has many keys. When it is exhausted,
- * the adjacent one follows, which is wider if this one had few keys.
  */
 final class RangeLister {
 
@@ -39,12 +34,6 @@ final class RangeLister {
     /** Reading this many keys takes about as long as a round trip. */
     static final int KEYS_PER_ROUND_TRIP = 256;
 
-    /** Counting this many keys takes about as long as a round trip. */
-    private static final long CHEAP_COUNT = 5000;
-
-    /** A window with fewer keys is probably still cheap to count if it is one byte wider. */
-    private static final long FEW_KEYS = CHEAP_COUNT / 10;
-
     private static final int MAX_PAGE_KEYS = 8192;
     private static final int TARGET_PAGE_BYTES = 2 << 20;
 
@@ -56,41 +45,28 @@ final class RangeLister {
     private final Reader reader;
     private final int prefixLength;
     private final int depth;
-    private final ByteString rangeEnd;
     private long revision;
-    private ByteString start;
+    private PageRange keys;
     private int pageKeys = KEYS_PER_ROUND_TRIP;
-
-    /** The first key of the latest response that had any. */
-    private ByteString previousFirst = ByteString.EMPTY;
-
-    /** The number of bytes of {@link #start} that the keys of the window share. */
-    private int windowLength;
-
-    /** The number of keys in the window at its first request, or -1 before that. */
-    private long windowKeys = -1;
-
-    /** By how many bytes the previous window was widened. It doubles while windows are empty. */
-    private int widening;
 
     /** Creates a lister for the prefix, start, revision and depth of a request. */
     RangeLister(Reader reader, ListKeysRequest request) {
         this.reader = reader;
         this.prefixLength = request.getPrefix().size();
         this.depth = request.getDepth();
-        this.rangeEnd = KeyRange.prefixEnd(request.getPrefix());
         this.revision = request.getRevision();
-        this.start = max(max(request.getPrefix(), request.getStart()), ZERO);
+        this.keys = PageRange.of(
+                max(max(request.getPrefix(), request.getStart()), ZERO), KeyRange.prefixEnd(request.getPrefix()));
     }
 
     /** Returns the next page. Must not be called after a page without {@code next}. */
     ListKeysResponse nextPage() {
-        ByteString end = windowLength <= prefixLength ? rangeEnd : KeyRange.prefixEnd(start.substring(0, windowLength));
-        RangeResponse response = read(end);
+        RangeResponse response = read();
         if (revision == 0) {
             revision = response.getHeader().getRevision();
         }
         ListKeysResponse.Builder page = ListKeysResponse.newBuilder().setRevision(revision);
+        ByteString start = keys.key();
         for (KeyValue kv : response.getKvsList()) {
             if (compare(kv.getKey(), start) >= 0) {
                 ListEntry entry = entryOf(kv.getKey());
@@ -100,27 +76,22 @@ final class RangeLister {
                         : entry.getKey().concat(ZERO);
             }
         }
-        if (windowKeys < 0) {
-            windowKeys = response.getCount();
-        }
         if (response.getMore()) {
             adaptLimit(response, page.getEntriesCount());
-            narrow(response);
-        } else if (end.equals(rangeEnd)) {
-            return page.build();
-        } else {
-            startWindowAt(max(start, end));
         }
-        if (response.getKvsCount() > 0) {
-            previousFirst = response.getKvs(0).getKey();
+        PageRange rest = keys.next(response, 0);
+        rest = rest == null ? null : rest.from(max(start, rest.key()));
+        if (rest != null) {
+            keys = rest;
+            page.setNext(rest.key());
         }
-        return page.setNext(start).build();
+        return page.build();
     }
 
-    private RangeResponse read(ByteString end) {
+    private RangeResponse read() {
         RangeRequest.Builder request = RangeRequest.newBuilder()
-                .setKey(start)
-                .setRangeEnd(end)
+                .setKey(keys.key())
+                .setRangeEnd(keys.end())
                 .setRevision(revision)
                 .setKeysOnly(true);
         try {
@@ -152,29 +123,6 @@ final class RangeLister {
         long worthwhile = (long) entries * KEYS_PER_ROUND_TRIP;
         long fitting = (long) pageKeys * TARGET_PAGE_BYTES / response.getSerializedSize();
         pageKeys = Math.clamp(Math.min(worthwhile, fitting), 1, Math.min(4 * pageKeys, MAX_PAGE_KEYS));
-    }
-
-    /** Narrows a large window to the keys that resemble those of the last two pages. */
-    private void narrow(RangeResponse response) {
-        windowLength = Math.min(windowLength, start.size());
-        if (response.getCount() > CHEAP_COUNT) {
-            int shared = Arrays.mismatch(previousFirst.toByteArray(), start.toByteArray());
-            if (shared > windowLength) {
-                windowLength = shared;
-                windowKeys = -1;
-            }
-        }
-    }
-
-    private void startWindowAt(ByteString key) {
-        if (windowKeys == 0) {
-            widening = Math.max(1, 2 * widening);
-        } else {
-            widening = windowKeys < FEW_KEYS ? 1 : 0;
-        }
-        start = key;
-        windowLength = Math.max(0, Math.min(windowLength, key.size()) - widening);
-        windowKeys = -1;
     }
 
     private static ByteString max(ByteString one, ByteString other) {
