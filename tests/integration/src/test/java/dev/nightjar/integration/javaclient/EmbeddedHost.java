@@ -90,11 +90,12 @@ final class EmbeddedHost {
         }
     }
 
-    /** Resigns at once, so that all instances take turns. */
+    /** Resigns soon, so that all instances take turns. Without the pause, elections would take all spare CPU time. */
     private static final class Candidate implements LeaderElection.Listener {
         @Override
         public void onElected(Leadership leadership) {
             OUT.println("@elected");
+            LockSupport.parkNanos(PAUSE.toNanos());
             leadership.resign();
         }
 

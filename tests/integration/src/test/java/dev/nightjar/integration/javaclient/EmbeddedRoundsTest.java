@@ -44,7 +44,10 @@ import org.slf4j.LoggerFactory;
 @Tag("java-client")
 class EmbeddedRoundsTest {
     private static final Logger LOG = LoggerFactory.getLogger(EmbeddedRoundsTest.class);
-    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+
+    /** Includes the start of a JVM, which takes a few seconds alone, and up to two minutes beside the other rounds. */
+    private static final Duration TIMEOUT = Duration.ofMinutes(5);
+
     private static final int MEMBERS = 3;
 
     enum Fault {
@@ -77,7 +80,7 @@ class EmbeddedRoundsTest {
     }
 
     @Test
-    @Timeout(value = 15, unit = TimeUnit.MINUTES)
+    @Timeout(value = 30, unit = TimeUnit.MINUTES)
     void the_lock_has_one_holder_and_no_write_is_lost() throws IOException {
         List<String> endpoints = new ArrayList<>();
         while (addresses.size() < MEMBERS) {
@@ -108,7 +111,10 @@ class EmbeddedRoundsTest {
             awaitAllWorking();
         }
 
-        try (NightjarClient client = NightjarClient.connect(String.join(",", endpoints))) {
+        try (NightjarClient client = NightjarClient.builder()
+                .endpoints(String.join(",", endpoints))
+                .requestTimeout(TIMEOUT)
+                .build()) {
             Set<String> expected = Set.copyOf(acknowledged);
             List<KeyValue> stored = client.store().range(KeyRange.all()).entries();
             LockLog log = new LockLog();
