@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>etcd counts all keys in the requested range regardless of the limit, and blocks writes while it counts. Requesting
  * the whole remaining range for each page would therefore take quadratic time. While many keys remain, a request covers
- * only the prefix that the keys of the previous page have shared, and that prefix is shortened when it has no more
- * keys.
+ * only the prefix that the keys of the last two pages have shared, and that prefix is shortened when it has no more
+ * keys. One page would not do: if the caller skips folders, each page is within a different one.
  */
 public final class PageRange {
     /** etcd counts this many keys in a few milliseconds. */
@@ -32,7 +32,11 @@ public final class PageRange {
     /** By how many bytes the prefix is shortened next. It doubles while pages are empty. */
     private final int step;
 
-    private PageRange(ByteString key, ByteString rangeEnd, int prefixLength, int step) {
+    /** The first key of the last page that had any. */
+    private final ByteString earlier;
+
+    private PageRange(ByteString key, ByteString rangeEnd, int prefixLength, int step, ByteString earlier) {
+        this.earlier = earlier;
         this.key = key;
         this.rangeEnd = rangeEnd;
         this.prefixLength = prefixLength;
@@ -41,7 +45,7 @@ public final class PageRange {
 
     /** Returns the first page of a range, whose bounds are as in etcd's requests. */
     public static PageRange of(ByteString key, ByteString rangeEnd) {
-        return new PageRange(key, rangeEnd, 0, 1);
+        return new PageRange(key, rangeEnd, 0, 1, ByteString.EMPTY);
     }
 
     public ByteString key() {
@@ -50,7 +54,9 @@ public final class PageRange {
 
     /** Returns this page from a key on that is not below {@link #key}, or null if that is beyond the range. */
     public @Nullable PageRange from(ByteString first) {
-        return isInRange(first) ? new PageRange(first, rangeEnd, Math.min(prefixLength, first.size()), step) : null;
+        return isInRange(first)
+                ? new PageRange(first, rangeEnd, Math.min(prefixLength, first.size()), step, earlier)
+                : null;
     }
 
     private boolean isInRange(ByteString candidate) {
@@ -80,19 +86,25 @@ public final class PageRange {
      *     this range do not
      */
     public @Nullable PageRange next(RangeResponse response, int skippedBytes) {
+        ByteString first = response.getKvsCount() == 0
+                ? earlier
+                : response.getKvs(0).getKey().substring(skippedBytes);
         if (!response.getMore()) {
             ByteString end = end();
             int nextStep = response.getKvsCount() == 0 ? 2 * step : 1;
             return end.equals(rangeEnd)
                     ? null
                     : new PageRange(
-                            end, rangeEnd, Math.max(0, Math.min(prefixLength, end.size()) - nextStep), nextStep);
+                            end, rangeEnd, Math.max(0, Math.min(prefixLength, end.size()) - nextStep), nextStep, first);
         }
-        ByteString first = response.getKvs(0).getKey().substring(skippedBytes);
         ByteString last = response.getKvs(response.getKvsCount() - 1).getKey().substring(skippedBytes);
         ByteString after = last.concat(ZERO);
-        int shared = Arrays.mismatch(first.toByteArray(), after.toByteArray());
+        int shared = Arrays.mismatch(earlier.toByteArray(), after.toByteArray());
         return new PageRange(
-                after, rangeEnd, response.getCount() > CHEAP_COUNT ? Math.max(shared, prefixLength) : prefixLength, 1);
+                after,
+                rangeEnd,
+                response.getCount() > CHEAP_COUNT ? Math.max(shared, prefixLength) : prefixLength,
+                1,
+                first);
     }
 }

@@ -19,10 +19,13 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
+import java.util.UUID;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Keys are strings with one character for each byte. */
@@ -57,15 +60,17 @@ class RangeListerTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {1, 200, 1000, 20_000})
-    void cost_follows_the_entries_and_the_server_counts_each_key_only_a_few_times(int keysPerFolder) {
+    @CsvSource({"1,false", "200,false", "1000,false", "20000,false", "100,true", "250,true", "400,true", "2000,true"})
+    void cost_follows_the_entries_and_the_server_counts_each_key_only_a_few_times(int keysPerFolder, boolean uuids) {
         int folders = 100_000 / keysPerFolder;
-        store(IntStream.range(0, 100_000).mapToObj(i -> "/t/f" + i / keysPerFolder + "/k" + i));
+        IntFunction<Object> name = i -> uuids ? UUID.nameUUIDFromBytes(("f" + i).getBytes(ISO_8859_1)) : "f" + i;
+        store(IntStream.range(0, 100_000).mapToObj(i -> "/t/" + name.apply(i / keysPerFolder) + "/k" + i));
 
         assertThat(list("/t/", 1)).hasSize(folders);
 
         assertThat(readKeys).isLessThanOrEqualTo((folders + 1L) * RangeLister.KEYS_PER_ROUND_TRIP);
-        assertThat(requests).isLessThanOrEqualTo(Math.min(folders * 3 / 2 + 10, 200));
+        assertThat(requests)
+                .isLessThanOrEqualTo(keysPerFolder < RangeLister.KEYS_PER_ROUND_TRIP ? 200 : folders * 3 / 2 + 10);
         assertThat(countedKeys).isLessThan(30 * 100_000);
     }
 
