@@ -130,11 +130,7 @@ final class ListAndWatch implements Source<SubscriptionMessage> {
     private SubscriptionMessage start(String token) {
         HistoryMark resumed = parse(token);
         if (resumed != null) {
-            try {
-                watchFrom(resumed);
-            } catch (CompactedException e) {
-                return reset(Reset.Reason.COMPACTED);
-            }
+            watchFrom(resumed);
             if (Rpc.join(resumed.verify(rpc, messages))) {
                 return new Bookmark(mark.revision(), token);
             }

@@ -62,6 +62,24 @@ public final class ResumingWatch {
         RECONNECT
     }
 
+    private record EndedCall(Status status) implements Call {
+        @Override
+        public void onChange(Runnable listener) {}
+
+        @Override
+        public byte @Nullable [] poll() {
+            return null;
+        }
+
+        @Override
+        public boolean wasSent() {
+            return true;
+        }
+
+        @Override
+        public void cancel() {}
+    }
+
     private final Rpc rpc;
     private final WatchCreateRequest wanted;
     private final Mode mode;
@@ -100,7 +118,7 @@ public final class ResumingWatch {
         nextRevision = wanted.getStartRevision();
     }
 
-    /** Creates a watcher, and waits until it is registered. Throws like {@link Rpc#await}. */
+    /** Creates a watcher, and waits until it is registered. Throws like {@link Rpc#call(Request)}. */
     static ResumingWatch open(Rpc rpc, WatchCreateRequest wanted, Mode mode) {
         var watch = new ResumingWatch(rpc, wanted, mode);
         while (true) {
@@ -110,9 +128,14 @@ public final class ResumingWatch {
                 watch.onRegistered(watch.firstMark(created));
                 return watch;
             } catch (RpcException e) {
-                if (!watch.adaptTo(e.status())) {
-                    throw e;
+                if (watch.adaptTo(e.status())) {
+                    continue;
                 }
+                if (!Errors.isResponseTooLarge(e.status())) {
+                    throw rpc.convert(e);
+                }
+                watch.call = new EndedCall(e.status()); // the server has accepted the watcher, so poll reports this
+                return watch;
             }
         }
     }
@@ -326,7 +349,7 @@ public final class ResumingWatch {
 
     /**
      * Changes the next request if a backlog has ended the stream, which can happen even before the watcher is confirmed.
-     * Returns false if the cause is another, or nothing is left to change.
+     * Returns false for any other cause, or if nothing is left to change.
      */
     private boolean adaptTo(Status status) {
         if (shared && status.equals(Errors.WATCHER_BEHIND)) {

@@ -5,7 +5,6 @@
 package dev.nightjar.clientcore.store;
 
 import dev.nightjar.CompactedException;
-import dev.nightjar.NightjarException;
 import dev.nightjar.Watch;
 import dev.nightjar.WatchBatch;
 import dev.nightjar.clientcore.Errors;
@@ -34,12 +33,8 @@ final class WatchSource implements Source<WatchBatch> {
         this.messages = messages;
         this.resumes = resumes;
         notifiesProgress = watch.progress();
-        try {
-            watcher = ResumingWatch.open(
-                    rpc, messages.request(watch).getCreateRequest(), resumes ? Mode.FAILOVER : Mode.SINGLE_STREAM);
-        } catch (RpcException e) {
-            throw convert(e);
-        }
+        watcher = ResumingWatch.open(
+                rpc, messages.request(watch).getCreateRequest(), resumes ? Mode.FAILOVER : Mode.SINGLE_STREAM);
     }
 
     /** Returns the revision up to which all events have been polled. */
@@ -79,18 +74,15 @@ final class WatchSource implements Source<WatchBatch> {
             }
             return null;
         } catch (RpcException e) {
-            throw convert(e);
+            throw Errors.isResponseTooLarge(e.status()) ? tooLarge(Errors.text(e.status())) : rpc.convert(e);
         }
     }
 
-    /** The remedy for an oversized backlog is the same as after a compaction. */
-    private NightjarException convert(RpcException failure) {
-        if (!Errors.isResponseTooLarge(failure.status())) {
-            return rpc.convert(failure);
-        }
+    /** The remedy is the same as after a compaction. */
+    private CompactedException tooLarge(String reason) {
         return new CompactedException(
-                "the events that the watcher has missed arrive at once, and are too much for the heap ("
-                        + Errors.text(failure.status()) + "); read the keys again",
+                "the events from revision " + (revision() + 1) + " on arrive at once, and are too much for the heap ("
+                        + reason + "); read the keys again",
                 0);
     }
 

@@ -13,8 +13,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.CompactedException;
+import dev.nightjar.NightjarException;
+import dev.nightjar.Watch;
+import dev.nightjar.WatchBatch;
+import dev.nightjar.WatchListener;
 import dev.nightjar.clientcore.SimulatedScheduler;
 import dev.nightjar.clientcore.remote.FakeMember.State;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -126,9 +132,20 @@ class WatchMultiplexerTest {
         first.maxWatchEvents = 1;
         first.refusesEarly = true;
         history.put(ByteString.EMPTY, "a1", "a2");
-        var watch = new RecordedWatch(cluster, "a", history.revision);
+        List<Object> received = new ArrayList<>();
+        var _ = cluster.store.watch(Watch.prefix("a").withStartRevision(history.revision), new WatchListener() {
+            @Override
+            public void onEvents(WatchBatch batch) {
+                received.add(batch);
+            }
+
+            @Override
+            public void onError(NightjarException error) {
+                received.add(error);
+            }
+        });
         clock.advance(ofSeconds(5));
-        assertThat(watch.errors).singleElement().isInstanceOf(CompactedException.class);
+        assertThat(received).singleElement().isInstanceOf(CompactedException.class);
     }
 
     @Test
