@@ -198,6 +198,9 @@ public class NightjarProcess extends ServerUnderTest {
      * start without a cache.
      */
     private static final class AotCache {
+        /** Writing the cache takes over a minute while the tests of other modules use the CPUs. */
+        private static final Duration WRITE_TIMEOUT = Duration.ofMinutes(5);
+
         private static @Nullable List<String> options;
 
         private AotCache() {}
@@ -262,7 +265,7 @@ public class NightjarProcess extends ServerUnderTest {
                                     .setKey(ByteString.copyFromUtf8("k"))
                                     .build());
                 }
-                var _ = server.terminate();
+                var _ = server.terminate(WRITE_TIMEOUT);
             }
             Files.move(output, cache, StandardCopyOption.ATOMIC_MOVE);
             FreshServer.deleteTree(directory);

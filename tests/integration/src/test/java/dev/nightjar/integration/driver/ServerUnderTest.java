@@ -184,9 +184,13 @@ public abstract class ServerUnderTest implements AutoCloseable {
 
     /** Sends SIGTERM, waits for the process to exit and returns its exit code. */
     public int terminate() {
+        return terminate(STOP_TIMEOUT);
+    }
+
+    int terminate(Duration timeout) {
         // Process.destroy() would also close the pipes and lose the shutdown log, so use the ProcessHandle.
         var _ = server().destroy();
-        return awaitExit(STOP_TIMEOUT);
+        return awaitExit(timeout);
     }
 
     /** Waits for the process to exit and returns its exit code. */
