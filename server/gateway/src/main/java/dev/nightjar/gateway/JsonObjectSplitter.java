@@ -131,7 +131,8 @@ final class JsonObjectSplitter {
         if (input.getByte(start) != '{') {
             throw Status.INVALID_ARGUMENT
                     .withDescription("invalid character '" + (char) input.getUnsignedByte(start)
-                            + "' looking for the beginning of a JSON object")
+                            + "' looking for the beginning of a JSON object"
+                            + (input.getByte(start) < 0 ? "; send UTF-8 without a byte order mark" : ""))
                     .asException();
         }
         return true;

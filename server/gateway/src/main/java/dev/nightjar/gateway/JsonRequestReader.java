@@ -4,12 +4,8 @@
  */
 package dev.nightjar.gateway;
 
-import com.google.gson.Strictness;
-import com.google.gson.stream.JsonReader;
-import com.google.gson.stream.MalformedJsonException;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.Message;
-import com.google.protobuf.util.JsonFormat;
 import dev.nightjar.wire.HttpCall;
 import dev.nightjar.wire.memory.BufferReservation;
 import dev.nightjar.wire.memory.RequestReservation;
@@ -18,13 +14,8 @@ import dev.nightjar.wire.memory.ResourcePool;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.netty.buffer.ByteBuf;
-import io.netty.buffer.ByteBufInputStream;
 import java.io.IOException;
-import java.io.InputStreamReader;
-import java.io.Reader;
-import java.io.StringReader;
 import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -39,8 +30,6 @@ import org.jspecify.annotations.Nullable;
  * are parsed in time slices of about {@code MAX_INLINE_BYTES} each, because one read can hold a million small ones.
  */
 final class JsonRequestReader implements RequestReservation.Receiver {
-
-    private static final JsonFormat.Parser PARSER = JsonFormat.parser().ignoringUnknownFields();
 
     /** Any request of this size is parsed within a millisecond. */
     static final int MAX_INLINE_BYTES = 8 * 1024;
@@ -61,9 +50,6 @@ final class JsonRequestReader implements RequestReservation.Receiver {
      * limit is not used here, because it may exceed the available memory.
      */
     private static final int UNKNOWN_LENGTH_BYTES = 4 << 20;
-
-    /** Truncates parser errors, which can quote the input. */
-    private static final int MAX_REASON_LENGTH = 200;
 
     /** Receives the parsed requests, on the event loop. */
     interface Sink {
@@ -339,7 +325,7 @@ final class JsonRequestReader implements RequestReservation.Receiver {
 
     /** Converts JSON to a serialized request. Thread-safe. */
     private ByteBuf toProtobuf(ByteBuf json) throws StatusException {
-        Message request = parse(json);
+        Message request = JsonRequestParser.parse(json, route.requestPrototype());
         int bytes = request.getSerializedSize();
         int max = route.maxMessageBytes();
         if (bytes > max) {
@@ -357,57 +343,5 @@ final class JsonRequestReader implements RequestReservation.Receiver {
             throw new UncheckedIOException(e);
         }
         return message.writerIndex(bytes);
-    }
-
-    private Message parse(ByteBuf json) throws StatusException {
-        Message.Builder request = route.requestPrototype().newBuilderForType();
-        Supplier<Reader> text = readers(json);
-        try {
-            checkSyntax(text.get());
-            PARSER.merge(text.get(), request);
-        } catch (IOException e) {
-            throw Status.INVALID_ARGUMENT
-                    .withDescription("malformed request: " + reason(e))
-                    .withCause(e)
-                    .asException();
-        }
-        return request.build();
-    }
-
-    /**
-     * {@link JsonFormat} also accepts comments, other quotes and other separators, which would hide any number of
-     * values from the limit in {@link JsonObjectSplitter}. This pass builds no tree.
-     */
-    private static void checkSyntax(Reader json) throws IOException {
-        JsonReader strict = new JsonReader(json);
-        strict.setStrictness(Strictness.STRICT);
-        try {
-            strict.skipValue();
-        } catch (MalformedJsonException e) {
-            // Gson's message would advise the client to enable lenient parsing.
-            throw new MalformedJsonException("invalid JSON at " + strict.getPath());
-        }
-    }
-
-    /**
-     * Returns a source of readers of a request. A decoding reader allocates 8 KiB, so a small request is decoded once, into a
-     * string. A large one has no memory reserved for such a copy.
-     */
-    private static Supplier<Reader> readers(ByteBuf json) {
-        if (json.readableBytes() > MAX_INLINE_BYTES) {
-            return () -> new InputStreamReader(new ByteBufInputStream(json.duplicate()), StandardCharsets.UTF_8);
-        }
-        String text = json.toString(StandardCharsets.UTF_8);
-        return () -> new StringReader(text);
-    }
-
-    /** Returns the first line of the root cause's message, truncated. */
-    private static String reason(Throwable failure) {
-        Throwable root = failure;
-        while (root.getCause() != null) {
-            root = root.getCause();
-        }
-        String text = String.valueOf(root.getMessage()).lines().findFirst().orElse("");
-        return text.substring(0, Math.min(text.length(), MAX_REASON_LENGTH));
     }
 }
