@@ -11,6 +11,7 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 
 /**
  * Reads the files and streams that users provide, each up to a limit. Text is UTF-8, with an optional byte order mark.
@@ -92,19 +93,20 @@ public final class UserInput {
     }
 
     /**
-     * Reads the password in a file: its only line, without the white space around it.
+     * Reads the password in a file: its only line that is not blank, including any spaces.
      *
      * @throws InvalidException if the file is too large, is not text, is blank or has a second line
      */
     public static String password(Path file) throws IOException {
-        String password = text(file, MAX_SECRET_BYTES).strip();
-        if (password.isEmpty()) {
-            throw new InvalidException("the password is empty");
+        List<String> lines = text(file, MAX_SECRET_BYTES)
+                .lines()
+                .filter(line -> !line.isBlank())
+                .toList();
+        if (lines.size() != 1) {
+            throw new InvalidException(
+                    lines.isEmpty() ? "the password is empty" : "there is more than one line; keep only the password");
         }
-        if (password.lines().count() > 1) {
-            throw new InvalidException("there is more than one line; keep only the password");
-        }
-        return password;
+        return lines.get(0);
     }
 
     private static InvalidException tooLarge(int maxBytes) {

@@ -5,6 +5,7 @@
 package dev.nightjar.junit;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.base.UserInput;
 import dev.nightjar.clientcore.export.ExportFormatException;
 import dev.nightjar.clientcore.export.ExportReader;
 import java.io.ByteArrayInputStream;
@@ -12,9 +13,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.StringReader;
 import java.io.UncheckedIOException;
-import java.nio.ByteBuffer;
-import java.nio.CharBuffer;
-import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -37,8 +35,16 @@ import org.snakeyaml.engine.v2.schema.FailsafeSchema;
  * classes that the server uses.
  */
 final class SeedResource {
+    private static final int MAX_BYTES = 128 << 20;
+    private static final int MAX_DEPTH = 100;
+    private static final String TOO_DEEP = "has maps that are nested more than " + MAX_DEPTH + " deep";
+
+    /** Aliases and long parents multiply the text of nested maps. */
+    private static final int MAX_EXPANDED_CHARS = 16 << 20;
+
     private final String name;
     private final Map<ByteString, ByteString> entries = new HashMap<>();
+    private long expandedChars;
 
     private SeedResource(String name) {
         this.name = name;
@@ -51,10 +57,14 @@ final class SeedResource {
                 throw resource.invalid("is not on the class path");
             }
             switch (name.substring(Math.max(0, name.lastIndexOf('.'))).toLowerCase(Locale.ROOT)) {
-                case ".properties" -> resource.readProperties(in);
-                case ".yaml", ".yml" -> resource.readYaml(in.readAllBytes());
+                case ".properties" -> resource.readProperties(UserInput.text(in, MAX_BYTES));
+                case ".yaml", ".yml" -> resource.readYaml(UserInput.text(in, MAX_BYTES));
                 default -> throw resource.invalid("must end in .properties, .yaml or .yml");
             }
+        } catch (UserInput.InvalidException e) {
+            throw resource.invalid("is " + e.getMessage());
+        } catch (StackOverflowError e) { // the parser has no limit of its own
+            throw resource.invalid(TOO_DEEP);
         } catch (IOException e) {
             throw new UncheckedIOException("cannot read the seed resource " + name, e);
         } catch (YamlEngineException | ExportFormatException e) {
@@ -63,23 +73,21 @@ final class SeedResource {
         return resource.entries;
     }
 
-    private void readProperties(InputStream in) throws IOException {
+    private void readProperties(String text) throws IOException {
         Properties properties = new Properties();
         try {
-            CharBuffer text = StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(in.readAllBytes()));
-            properties.load(new StringReader(text.toString().replaceFirst("^\\x{FEFF}", ""))); // a byte order mark
-        } catch (CharacterCodingException e) {
-            throw invalid("is not in UTF-8");
+            properties.load(new StringReader(text));
+        } catch (IllegalArgumentException e) {
+            throw invalid("is malformed: a backslash starts an invalid Unicode escape; double the backslash");
         }
         properties.stringPropertyNames().forEach(key -> put(key, properties.getProperty(key, "")));
     }
 
-    private void readYaml(byte[] content) throws IOException {
-        InputStream in = new ByteArrayInputStream(content);
-        if (ExportReader.hasHeader(new String(content, StandardCharsets.UTF_8))) {
-            readExport(in);
+    private void readYaml(String text) throws IOException {
+        if (ExportReader.hasHeader(text)) {
+            readExport(new ByteArrayInputStream(text.getBytes(StandardCharsets.UTF_8)));
         } else {
-            readNestedMaps(in);
+            readNestedMaps(text);
         }
     }
 
@@ -95,13 +103,13 @@ final class SeedResource {
         }
     }
 
-    private void readNestedMaps(InputStream in) {
+    private void readNestedMaps(String text) {
         LoadSettings settings = LoadSettings.builder()
                 .setLabel(name)
                 .setSchema(new FailsafeSchema())
                 .build();
         Iterator<Node> documents =
-                new Compose(settings).composeAllFromInputStream(in).iterator();
+                new Compose(settings).composeAllFromString(text).iterator();
         if (!documents.hasNext()) {
             return;
         }
@@ -119,12 +127,22 @@ final class SeedResource {
         if (!enclosing.add(map)) {
             throw invalid("is malformed: " + parent + " contains itself");
         }
+        if (enclosing.size() > MAX_DEPTH) {
+            throw invalid(TOO_DEEP);
+        }
         for (NodeTuple entry : map.getValue()) {
             ScalarNode part = (ScalarNode) entry.getKeyNode(); // the parser rejects other keys
             if (part.isPlain() && part.getValue().equals("<<")) {
                 throw invalid("has a merge key (<<), which is not supported");
             }
             String key = join(parent, part.getValue());
+            expandedChars += key.length()
+                    + (entry.getValueNode() instanceof ScalarNode text
+                            ? text.getValue().length()
+                            : 0);
+            if (expandedChars > MAX_EXPANDED_CHARS) {
+                throw invalid("expands to more than " + MAX_EXPANDED_CHARS + " characters");
+            }
             if (entry.getValueNode() instanceof MappingNode nested) {
                 addAll(key, nested, enclosing);
             } else if (!(entry.getValueNode() instanceof ScalarNode value)) {

@@ -25,7 +25,11 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("packaging")
 class SeedResourceTest {
     private static Map<String, String> read(Path directory, String name, String content) throws IOException {
-        Files.writeString(directory.resolve(name), content);
+        return read(directory, name, content.getBytes(StandardCharsets.UTF_8));
+    }
+
+    private static Map<String, String> read(Path directory, String name, byte[] content) throws IOException {
+        Files.write(directory.resolve(name), content);
         Thread thread = Thread.currentThread();
         ClassLoader original = thread.getContextClassLoader();
         try (var loader = new URLClassLoader(new URL[] {directory.toUri().toURL()}, null)) {
@@ -75,6 +79,7 @@ class SeedResourceTest {
     @CsvSource(delimiter = '|', textBlock = """
             seed.json | {"a": "b"}          | must end in .properties, .yaml or .yml
             seed      | a=b                 | must end in .properties, .yaml or .yml
+            seed.properties | a=C:\\users   | is malformed
             seed.yaml | a=b                 | is not a map
             seed.yaml | a: [b               | line 1
             seed.yaml | a: {b: [c]}         | a/b is a list
@@ -90,5 +95,37 @@ class SeedResourceTest {
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> read(directory, name, content.replace(';', '\n')))
                 .withMessageContainingAll("seed resource " + name, reason);
+    }
+
+    @Test
+    void export_is_read_from_utf_8_only(@TempDir Path directory) throws IOException {
+        String export = "nightjar-export: 1\r\nprefix: app/\r\nkeys:\r\n  app/color: red\r\nend: true\r\n";
+
+        assertThat(read(directory, "seed.yaml", "\ufeff" + export)).isEqualTo(Map.of("app/color", "red"));
+        assertThatIllegalArgumentException()
+                .isThrownBy(() -> read(directory, "seed.yaml", export.getBytes(StandardCharsets.UTF_16)))
+                .withMessageContainingAll("seed.yaml", "not UTF-8 text");
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {101, 5000})
+    void maps_are_nested_at_most_100_deep(int depth, @TempDir Path directory) throws IOException {
+        assertThat(read(directory, "seed.yaml", "{a: ".repeat(100) + "b" + "}".repeat(100)))
+                .containsOnlyKeys("a/".repeat(99) + "a");
+        assertThatIllegalArgumentException()
+                .isThrownBy(() -> read(directory, "seed.yaml", "{a: ".repeat(depth) + "b" + "}".repeat(depth)))
+                .withMessageContaining("nested more than 100 deep");
+    }
+
+    @Test
+    void aliases_cannot_expand_beyond_the_size_limit(@TempDir Path directory) {
+        StringBuilder yaml = new StringBuilder("a0: &a0 {" + "k".repeat(1000) + ": {}}\n");
+        for (int i = 1; i < 18; i++) {
+            yaml.append("a%d: &a%d {x: *a%d, y: *a%d}\n".formatted(i, i, i - 1, i - 1));
+        }
+
+        assertThatIllegalArgumentException()
+                .isThrownBy(() -> read(directory, "seed.yaml", yaml.toString()))
+                .withMessageContaining("expands to more than");
     }
 }

@@ -68,6 +68,9 @@ public final class Archive implements AutoCloseable {
     private static final List<Kind> KINDS =
             List.of(Kind.PUT, Kind.DELETE, Kind.RAISE, Kind.LEASE, Kind.USER, Kind.ROLE, Kind.AUTH);
 
+    private static final String NOT_TEXT_ADVICE =
+            ". The given key file is not UTF-8 text; if the key is text, save it as UTF-8, not as UTF-16";
+
     private static final Duration RETRY_TIME = Duration.ofMinutes(2);
 
     private final ArchiveUrl url;
@@ -142,12 +145,22 @@ public final class Archive implements AutoCloseable {
         this.url = url;
         this.store = store;
         wantsPlaintext = Path.of(NO_KEY).equals(keyFile);
-        this.key = keyFile == null || wantsPlaintext ? null : ArchiveKey.read(keyFile);
-        keys.put(keyId(), key);
-        for (String file : oldKeyFiles) {
-            ArchiveKey old = file.equals(NO_KEY) ? null : ArchiveKey.read(Path.of(file));
-            keys.putIfAbsent(old == null ? 0 : old.id(), old);
+        this.key = keyFile == null || wantsPlaintext ? null : addKeys(keyFile);
+        if (key == null || oldKeyFiles.contains(NO_KEY)) {
+            keys.put(0, null);
         }
+        for (String file : oldKeyFiles) {
+            if (!file.equals(NO_KEY)) {
+                addKeys(Path.of(file));
+            }
+        }
+    }
+
+    /** Accepts the keys of a file for reading, and returns the one for writing. */
+    private ArchiveKey addKeys(Path file) throws IOException {
+        List<ArchiveKey> read = ArchiveKey.read(file);
+        read.forEach(each -> keys.putIfAbsent(each.id(), each));
+        return read.getFirst();
     }
 
     /**
@@ -387,8 +400,8 @@ public final class Archive implements AutoCloseable {
                     : upload.keyId() == 0
                             ? "is not encrypted; to accept unencrypted files, add --backup-old-key-files=" + NO_KEY
                             : ("is encrypted with another key (key ID %08x, not %08x); add the file of that key to"
-                                            + " --backup-old-key-files")
-                                    .formatted(upload.keyId(), keyId());
+                                            + " --backup-old-key-files%s")
+                                    .formatted(upload.keyId(), keyId(), key.isText() ? "" : NOT_TEXT_ADVICE);
             throw new IOException("the backup of " + upload.describe() + " " + problem);
         }
     }

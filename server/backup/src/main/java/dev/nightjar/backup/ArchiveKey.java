@@ -5,57 +5,87 @@
 package dev.nightjar.backup;
 
 import com.google.crypto.tink.subtle.AesGcmHkdfStreaming;
+import dev.nightjar.base.UserInput;
 import dev.nightjar.fs.FileErrors;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
-import java.nio.file.Files;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.util.Arrays;
+import java.util.List;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Encrypts the records of an archive with Tink's streaming AES-256-GCM, under a new derived key for each file. */
 final class ArchiveKey {
     private static final int MIN_FILE_BYTES = 32;
-    private static final int MAX_FILE_BYTES = 4096;
     private static final int KEY_BYTES = 32;
     private static final int SEGMENT_BYTES = 16 << 10;
 
     private final AesGcmHkdfStreaming cipher;
     private final int id;
+    private final boolean isText;
 
-    private ArchiveKey(byte[] secret) throws GeneralSecurityException {
+    private ArchiveKey(byte[] secret, boolean isText) throws GeneralSecurityException {
+        this.isText = isText;
         MessageDigest sha256 = MessageDigest.getInstance("SHA-256");
         byte[] key = sha256.digest(secret);
         cipher = new AesGcmHkdfStreaming(key, "HmacSha256", KEY_BYTES, SEGMENT_BYTES, 0);
         id = ByteBuffer.wrap(sha256.digest(key)).getInt() | 1;
     }
 
-    /** Line breaks at the end of the file are ignored, because editors and secret stores add and remove them. */
-    static ArchiveKey read(Path file) throws IOException {
-        byte[] secret;
-        try (InputStream in = Files.newInputStream(file)) {
-            secret = in.readNBytes(MAX_FILE_BYTES + 1);
+    /**
+     * Returns the key of a file, followed by any other key with which archives of that file have been written.
+     *
+     * <p>The key of a text file is what an editor shows, whatever its line breaks, byte order mark and spaces around
+     * lines. Any other file counts byte by byte, apart from line breaks at its end. So did every file up to 0.5.0.
+     */
+    static List<ArchiveKey> read(Path file) throws IOException {
+        byte[] content;
+        try {
+            content = UserInput.bytes(file, UserInput.MAX_SECRET_BYTES);
+        } catch (UserInput.InvalidException _) {
+            throw wrongSize(file);
         } catch (IOException e) {
             throw new IOException("cannot read the key file: " + FileErrors.describe(e), e);
         }
-        if (secret.length < MIN_FILE_BYTES || secret.length > MAX_FILE_BYTES) {
-            throw new IOException("the key file " + file + " must have " + MIN_FILE_BYTES + " to " + MAX_FILE_BYTES
-                    + " random bytes; create one with 'openssl rand -base64 32'");
+        if (content.length < MIN_FILE_BYTES) {
+            throw wrongSize(file);
         }
-        int length = secret.length;
-        while (length > 0 && (secret[length - 1] == '\n' || secret[length - 1] == '\r')) {
+        int length = content.length;
+        while (length > 0 && (content[length - 1] == '\n' || content[length - 1] == '\r')) {
             length--;
         }
+        byte[] exact = Arrays.copyOf(content, length);
         try {
-            return new ArchiveKey(Arrays.copyOf(secret, length));
+            String visible =
+                    UserInput.text(content).strip().lines().map(String::strip).collect(Collectors.joining("\n"));
+            return List.of(of(visible.getBytes(StandardCharsets.UTF_8), true), of(exact, true));
+        } catch (UserInput.InvalidException _) {
+            return List.of(of(exact, false));
+        }
+    }
+
+    private static ArchiveKey of(byte[] secret, boolean isText) throws IOException {
+        try {
+            return new ArchiveKey(secret, isText);
         } catch (GeneralSecurityException e) {
             throw new IOException("encryption is not available: " + e.getMessage(), e);
         }
+    }
+
+    private static IOException wrongSize(Path file) {
+        return new IOException("the key file " + file + " must have " + MIN_FILE_BYTES + " to "
+                + UserInput.MAX_SECRET_BYTES + " random bytes; create one with 'openssl rand -base64 32'");
+    }
+
+    boolean isText() {
+        return isText;
     }
 
     /** Returns a fingerprint, which is never 0. */

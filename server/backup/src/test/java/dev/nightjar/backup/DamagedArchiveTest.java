@@ -13,6 +13,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.MessageDigest;
 import java.util.Arrays;
 import java.util.List;
 import java.util.zip.CRC32C;
@@ -229,17 +230,34 @@ class DamagedArchiveTest extends ArchiveFixture {
     }
 
     @Test
-    void key_file_must_be_long_enough_and_may_end_with_any_line_break() throws IOException {
+    void archive_that_was_written_with_the_invisible_parts_of_a_key_file_opens() throws Exception {
+        String key = "\ufeff" + "k".repeat(32) + " ";
+        MessageDigest sha256 = MessageDigest.getInstance("SHA-256");
+        int storedId = ByteBuffer.wrap(sha256.digest(sha256.digest(key.getBytes(StandardCharsets.UTF_8))))
+                        .getInt()
+                | 1;
+
+        assertThat(ArchiveKey.read(Files.writeString(directory.resolve("key"), key + "\r\n")))
+                .extracting(ArchiveKey::id)
+                .hasSize(2)
+                .endsWith(storedId);
+    }
+
+    @Test
+    void key_file_must_be_long_enough_and_may_be_saved_by_any_editor() throws IOException {
         useKey("k");
         putAndBackUp(member, "1");
         Path file = directory.resolve("edited");
         keyFile = file;
 
         assertThatThrownBy(this::archive).hasMessageStartingWith("cannot read the key file");
-        for (String lineBreak : List.of("", "\r\n")) {
-            Files.writeString(file, "k".repeat(32) + lineBreak);
+        for (String form : List.of("%s", "%s\r\n", "\ufeff%s\n", "%s \r\n", "\n  %s\n\n")) {
+            Files.writeString(file, form.formatted("k".repeat(32)));
             assertRestores(RestoreTarget.LATEST);
         }
+        Files.writeString(file, "k".repeat(32), StandardCharsets.UTF_16);
+        assertThatThrownBy(() -> assertRestores(RestoreTarget.LATEST))
+                .hasMessageContainingAll("another key", "not UTF-8 text");
         Files.writeString(file, "k".repeat(31));
         assertThatThrownBy(this::archive).hasMessageContaining("must have 32 to 4096 random bytes");
     }

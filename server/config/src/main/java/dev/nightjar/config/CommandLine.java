@@ -111,6 +111,10 @@ public final class CommandLine {
             values.merge(variables, "on the command line and in the environment");
             addFile(file, values, suggester, notices);
         }
+        String defaultDataDir = environment.get(EnvironmentVariables.DEFAULT_DATA_DIR);
+        if (defaultDataDir != null && values.get(Flags.DATA_DIR).isEmpty()) {
+            values.set(Flags.DATA_DIR, defaultDataDir);
+        }
         for (String variable : EnvironmentVariables.rootPasswords(environment)) {
             requireRootPasswordFile(variable, values);
         }

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.config;
 
+import dev.nightjar.base.UserInput;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.math.BigDecimal;
@@ -12,7 +13,6 @@ import java.net.DatagramSocket;
 import java.net.InetSocketAddress;
 import java.net.SocketException;
 import java.nio.file.AccessDeniedException;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -35,6 +35,8 @@ import org.snakeyaml.engine.v2.nodes.NodeTuple;
  * nanoseconds.
  */
 final class ConfigFile {
+
+    private static final int MAX_FILE_BYTES = 1 << 20;
 
     /** An address in TEST-NET-1, used to look up the default route. */
     private static final InetSocketAddress ROUTE_PROBE = new InetSocketAddress("192.0.2.1", 9);
@@ -160,7 +162,7 @@ final class ConfigFile {
 
     private static byte[] readBytes(String path) throws ConfigException {
         try {
-            return Files.readAllBytes(Path.of(path));
+            return UserInput.bytes(Path.of(path), MAX_FILE_BYTES);
         } catch (NoSuchFileException e) {
             throw new ConfigException("open " + path + ": no such file or directory");
         } catch (AccessDeniedException e) {

@@ -20,9 +20,12 @@ import java.util.TreeMap;
 final class EnvironmentVariables {
     private static final List<String> PREFIXES = List.of("ETCD_", "NIGHTJAR_");
 
+    /** The data directory if nothing else sets one. The script of a source checkout passes it. */
+    static final String DEFAULT_DATA_DIR = "NIGHTJAR_DEFAULT_DATA_DIR";
+
     /** Used by the start scripts and the image, so they are not reported as unrecognized. */
-    private static final Set<String> SCRIPT_VARIABLES =
-            Set.of("NIGHTJAR_JAVA_OPTS", "NIGHTJAR_HEAP_PERCENT", "NIGHTJAR_JDK_MIRROR", ImageSwap.VARIABLE);
+    private static final Set<String> SCRIPT_VARIABLES = Set.of(
+            "NIGHTJAR_JAVA_OPTS", "NIGHTJAR_HEAP_PERCENT", "NIGHTJAR_JDK_MIRROR", DEFAULT_DATA_DIR, ImageSwap.VARIABLE);
 
     private static final String CONFLICT_MESSAGE =
             "conflicting environment variable is shadowed by corresponding command-line"

@@ -7,6 +7,7 @@ package dev.nightjar.config;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -342,6 +343,42 @@ class ConfigFileTest {
     void missing_file_is_reported_with_the_go_error_text() {
         assertThat(CommandLine.read(List.of("--config-file=/no/such"), Map.of()))
                 .isEqualTo(failure("open /no/such: no such file or directory"));
+    }
+
+    @Test
+    void file_above_one_mebibyte_is_refused_unread() throws IOException {
+        assertThat(read("#".repeat(63).concat("\n").repeat(1 << 14))).isInstanceOf(StartRequest.Serve.class);
+        Path path = write("");
+        try (var file = new RandomAccessFile(path.toFile(), "rw")) {
+            file.setLength((1 << 20) + 1);
+        }
+
+        assertThat(CommandLine.read(List.of("--config-file=" + path), Map.of()))
+                .isEqualTo(failure("read " + path + ": larger than the limit of 1048576 bytes"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "OTHER, '', name: a, checkout",
+        "ETCD_DATA_DIR, d, name: a, d",
+        "NIGHTJAR_DATA_DIR, d, '', d",
+        "OTHER, '', data-dir: f, f",
+        "OTHER, '', '', checkout"
+    })
+    void data_directory_of_a_checkout_yields_to_any_setting(String variable, String value, String file, String used)
+            throws IOException {
+        Map<String, String> environment = Map.of(
+                "NIGHTJAR_DEFAULT_DATA_DIR",
+                "checkout",
+                variable,
+                value,
+                "ETCD_CONFIG_FILE",
+                file.isEmpty() ? "" : write(file).toString());
+
+        assertThat(CommandLine.read(List.of(), environment))
+                .isInstanceOfSatisfying(
+                        StartRequest.Serve.class,
+                        serve -> assertThat(serve.config().member().dataDir()).hasToString(used));
     }
 
     @Test

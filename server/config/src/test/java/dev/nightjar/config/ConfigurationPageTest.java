@@ -59,7 +59,7 @@ class ConfigurationPageTest {
             **Environment variables** are named after the flags: the prefix `ETCD_` or `NIGHTJAR_`, then the flag name in upper
             case with underscores. `NIGHTJAR_` takes precedence. Setting both a flag and its variable is an error.
 
-            **A configuration file** (`--config-file`) is one YAML or JSON document. Each key is the name of a flag, or etcd's file
+            **A configuration file** (`--config-file`) is one YAML or JSON document of up to 1 MiB. Each key is the name of a flag, or etcd's file
             key that is given below, in which a dot separates nested mappings. Flags and variables add to the file. The start fails
             if a setting has two different values, or is in another place or spelling, such as `backup_url`. An unknown key causes a
             warning, and a key without a value is ignored. Durations are written as in flags, or as a number of nanoseconds.

@@ -199,6 +199,11 @@ class ScriptsTest {
                 .matches("(\\d+)\n\\1 none ,--name=a,--data-dir,b\n");
         assertThat(run(List.of("sh", "-c", command))).matches("(\\d+)\n\\1 none \n");
 
+        Files.writeString(java, "#!/bin/sh\nfor word; do :; done\necho \"$word $NIGHTJAR_DEFAULT_DATA_DIR\"\n");
+        assertThat(run(List.of(home.resolve("nightjar").toString())))
+                .as("under its own name, the script passes a default and no flag")
+                .endsWith("Main " + home.toRealPath().resolve("data") + "\n");
+
         if (Files.exists(Path.of("/proc/self/comm"))) {
             Files.writeString(java, "#!/bin/sh\nread -r name </proc/$$/comm\necho $name\n");
             assertThat(run(List.of(etcd.toString()))).isEqualTo("etcd\n");

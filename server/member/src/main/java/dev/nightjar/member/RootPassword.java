@@ -4,8 +4,8 @@
  */
 package dev.nightjar.member;
 
-import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
+import dev.nightjar.base.UserInput;
 import dev.nightjar.config.ServerConfig;
 import dev.nightjar.fs.FileErrors;
 import dev.nightjar.node.NodeThreads;
@@ -25,8 +25,7 @@ import dev.nightjar.state.apply.Result;
 import dev.nightjar.state.auth.AuthView;
 import dev.nightjar.state.auth.Caller;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.file.Files;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.Base64;
@@ -52,9 +51,6 @@ final class RootPassword {
     private static final String ROOT = "root";
     private static final long RETRY_MILLIS = 200;
 
-    /** Far more than a valid password with its line ending, in case the path is an endless device or pipe. */
-    private static final int MAX_READ_BYTES = 4096;
-
     private final @Nullable String password;
     private final boolean reset;
     private final PasswordHasher hasher;
@@ -74,22 +70,21 @@ final class RootPassword {
     }
 
     private static String read(Path file) throws StartupException {
-        byte[] bytes;
-        try (InputStream in = Files.newInputStream(file)) {
-            bytes = in.readNBytes(MAX_READ_BYTES);
+        try {
+            String password = UserInput.password(file);
+            if (password.getBytes(StandardCharsets.UTF_8).length > PasswordHasher.MAX_PASSWORD_BYTES) {
+                throw new StartupException("--root-password-file " + file + ": the password is longer than "
+                        + PasswordHasher.MAX_PASSWORD_BYTES + " bytes");
+            }
+            if (!password.equals(password.strip())) {
+                LOG.warn("the password in --root-password-file starts or ends with white space, which is part of it");
+            }
+            return password;
+        } catch (UserInput.InvalidException e) {
+            throw new StartupException("--root-password-file " + file + ": " + e.getMessage(), e);
         } catch (IOException e) {
             throw new StartupException("cannot read --root-password-file: " + FileErrors.describe(e), e);
         }
-        int length = bytes.length;
-        while (length > 0 && (bytes[length - 1] == '\n' || bytes[length - 1] == '\r')) {
-            length--;
-        }
-        ByteString text = ByteString.copyFrom(bytes, 0, length);
-        if (length == 0 || length > PasswordHasher.MAX_PASSWORD_BYTES || !text.isValidUtf8()) {
-            throw new StartupException("--root-password-file " + file + " must contain a password of 1 to "
-                    + PasswordHasher.MAX_PASSWORD_BYTES + " bytes in UTF-8");
-        }
-        return text.toStringUtf8();
     }
 
     /**

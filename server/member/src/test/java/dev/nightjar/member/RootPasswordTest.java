@@ -26,6 +26,7 @@ import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.MetadataUtils;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
@@ -169,13 +170,20 @@ final class RootPasswordTest {
     @Test
     void unusable_file_fails_before_any_data_is_created() throws Exception {
         assertRejected("cannot read --root-password-file: no such file: " + file);
-        String invalid = "--root-password-file " + file + " must contain a password of 1 to 72 bytes in UTF-8";
-        for (String content : new String[] {"", "\n", "ä".repeat(36) + "x"}) {
-            Files.writeString(file, content);
-            assertRejected(invalid);
-        }
-        Files.write(file, new byte[] {(byte) 0xff});
-        assertRejected(invalid);
+        String prefix = "--root-password-file " + file + ": ";
+        Files.writeString(file, "\n");
+        assertRejected(prefix + "the password is empty");
+        Files.writeString(file, "secret\n# for the test cluster\n");
+        assertRejected(prefix + "there is more than one line; keep only the password");
+        Files.writeString(file, "ä".repeat(36) + "x");
+        assertRejected(prefix + "the password is longer than 72 bytes");
+        Files.writeString(file, "secret", StandardCharsets.UTF_16);
+        assertRejected(prefix + "not UTF-8 text; save it as UTF-8, not as UTF-16 or ANSI");
+    }
+
+    @Test
+    void visible_password_of_a_file_from_windows_works() throws Exception {
+        run(write("\ufeffcorrect horse\r\n"), channel -> logIn(channel, "correct horse"));
     }
 
     private void assertRejected(String message) {

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.standby;
 
+import dev.nightjar.base.UserInput;
 import dev.nightjar.clientcore.CallbackThreads;
 import dev.nightjar.clientcore.Credentials;
 import dev.nightjar.clientcore.Errors;
@@ -20,7 +21,6 @@ import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -99,10 +99,7 @@ final class Source implements AutoCloseable {
     private static Credentials credentials(StandbyConfig config) {
         Path file = config.passwordFile();
         try {
-            return file == null
-                    ? Credentials.NONE
-                    : new Credentials.Password(
-                            config.user(), Files.readString(file).replaceFirst("[\\r\\n]+\\z", ""));
+            return file == null ? Credentials.NONE : new Credentials.Password(config.user(), UserInput.password(file));
         } catch (IOException e) {
             throw StandbyException.refused("cannot read --standby-password-file: " + FileErrors.describe(e));
         }

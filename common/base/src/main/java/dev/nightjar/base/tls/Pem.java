@@ -4,6 +4,7 @@
  */
 package dev.nightjar.base.tls;
 
+import dev.nightjar.base.UserInput;
 import java.io.ByteArrayInputStream;
 import java.math.BigInteger;
 import java.nio.charset.StandardCharsets;
@@ -61,7 +62,7 @@ public final class Pem {
             }
         }
         if (certificates.isEmpty()) {
-            throw new CertificateException("no PEM certificate found");
+            throw new CertificateException(notFound("PEM certificate", pem));
         }
         return certificates;
     }
@@ -83,7 +84,7 @@ public final class Pem {
                 }
             }
         }
-        throw new InvalidKeyException("no unencrypted PEM private key found");
+        throw new InvalidKeyException(notFound("unencrypted PEM private key", pem));
     }
 
     /** Returns the key of the first public key or certificate block. */
@@ -101,12 +102,21 @@ public final class Pem {
                 }
             }
         }
-        throw new InvalidKeyException("no PEM public key found");
+        throw new InvalidKeyException(notFound("PEM public key", pem));
     }
 
     public static String encode(String label, byte[] der) {
         String base64 = Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(der);
         return "-----BEGIN " + label + "-----\n" + base64 + "\n-----END " + label + "-----\n";
+    }
+
+    private static String notFound(String block, byte[] pem) {
+        try {
+            UserInput.text(pem);
+            return "no " + block + " found";
+        } catch (UserInput.InvalidException e) {
+            return "no " + block + " found: the file is in DER format, or " + e.getMessage();
+        }
     }
 
     private static List<Block> blocks(byte[] pem) {

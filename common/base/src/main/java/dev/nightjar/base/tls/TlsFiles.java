@@ -4,6 +4,7 @@
  */
 package dev.nightjar.base.tls;
 
+import dev.nightjar.base.UserInput;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.math.BigInteger;
@@ -27,6 +28,9 @@ import java.util.stream.Collectors;
 
 /** Reads certificates, keys and revocation lists, also from a {@link MemoryFile}. Every exception names the file. */
 public final class TlsFiles {
+    /** Revocation lists and bundles of authorities can have megabytes. */
+    public static final int MAX_FILE_BYTES = 32 << 20;
+
     private TlsFiles() {}
 
     @FunctionalInterface
@@ -85,7 +89,8 @@ public final class TlsFiles {
     private static <T> T read(Path file, Parser<T> parser) throws TlsFilesException {
         try {
             String text = MemoryFile.read(file);
-            return parser.parse(text == null ? Files.readAllBytes(file) : text.getBytes(StandardCharsets.UTF_8));
+            return parser.parse(
+                    text == null ? UserInput.bytes(file, MAX_FILE_BYTES) : text.getBytes(StandardCharsets.UTF_8));
         } catch (NoSuchFileException e) {
             throw new TlsFilesException("open " + file + ": no such file or directory", e);
         } catch (AccessDeniedException e) {

@@ -101,4 +101,12 @@ final class PemTest {
         byte[] bytes = pem.replace("\n", "\r\n").getBytes(StandardCharsets.US_ASCII);
         assertThat(Pem.privateKey(bytes, null)).isEqualTo(key);
     }
+
+    @Test
+    void file_in_another_encoding_is_named_as_the_cause() {
+        byte[] pem = Pem.encode("CERTIFICATE", new byte[1]).getBytes(StandardCharsets.UTF_16);
+
+        assertThatThrownBy(() -> Pem.certificates(pem)).hasMessageContaining("not UTF-8 text");
+        assertThatThrownBy(() -> Pem.privateKey(pem, null)).hasMessageContaining("not UTF-8 text");
+    }
 }

@@ -4,18 +4,15 @@
  */
 package dev.nightjar.backup.objectstore;
 
-import dev.nightjar.fs.FileErrors;
+import dev.nightjar.base.tls.TlsFiles;
+import dev.nightjar.base.tls.TlsFilesException;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.HttpURLConnection;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.Certificate;
-import java.security.cert.CertificateException;
-import java.security.cert.CertificateFactory;
 import java.util.Optional;
 import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.SSLContext;
@@ -69,24 +66,19 @@ public final class AwsHttpService implements SdkHttpService, SdkHttpClient.Build
     }
 
     private static SSLSocketFactory trusting(Path bundle) throws IOException {
-        try (InputStream in = Files.newInputStream(bundle)) {
+        try {
             KeyStore authorities = KeyStore.getInstance(KeyStore.getDefaultType());
             authorities.load(null, null);
-            for (Certificate authority : CertificateFactory.getInstance("X.509").generateCertificates(in)) {
+            for (Certificate authority : TlsFiles.certificates(bundle)) {
                 authorities.setCertificateEntry(Integer.toString(authorities.size()), authority);
-            }
-            if (authorities.size() == 0) {
-                throw new CertificateException();
             }
             TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
             trust.init(authorities);
             SSLContext context = SSLContext.getInstance("TLS");
             context.init(null, trust.getTrustManagers(), null);
             return context.getSocketFactory();
-        } catch (IOException e) {
-            throw new IOException("cannot read the CA bundle: " + FileErrors.describe(e), e);
-        } catch (GeneralSecurityException _) {
-            throw new IOException("the CA bundle " + bundle + " must consist of PEM certificates");
+        } catch (TlsFilesException | GeneralSecurityException e) {
+            throw new IOException("cannot read the CA bundle: " + e.getMessage(), e);
         }
     }
 }

@@ -4,12 +4,13 @@
  */
 package dev.nightjar.services.token;
 
+import dev.nightjar.base.UserInput;
 import dev.nightjar.base.tls.Pem;
+import dev.nightjar.base.tls.TlsFiles;
 import dev.nightjar.config.ConfigException;
 import dev.nightjar.services.token.JwtAlgorithm.KeyType;
 import java.io.IOException;
 import java.math.BigInteger;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.InvalidKeyException;
@@ -103,7 +104,12 @@ final class JwtKeys {
         if (file == null) {
             return NO_FILE;
         }
-        byte[] content = Files.readAllBytes(file);
+        byte[] content;
+        try {
+            content = UserInput.bytes(file, TlsFiles.MAX_FILE_BYTES);
+        } catch (UserInput.InvalidException e) {
+            throw new ConfigException("the key file " + file + " is " + e.getMessage(), e);
+        }
         if (content.length == 0) {
             throw new ConfigException("auth: missing key data"); // the file may be in the middle of an update
         }
