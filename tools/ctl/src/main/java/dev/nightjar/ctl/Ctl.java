@@ -4,6 +4,7 @@
  */
 package dev.nightjar.ctl;
 
+import com.google.common.base.Throwables;
 import dev.nightjar.NightjarException;
 import dev.nightjar.cli.Terminal;
 import dev.nightjar.cli.UsageErrors;
@@ -127,6 +128,13 @@ public final class Ctl {
             case InvalidPathException invalid ->
                 CtlException.badArguments("invalid path \"" + invalid.getInput()
                         + "\": paths must be UTF-8, and need a locale such as C.UTF-8");
+            case StatusRuntimeException error
+            when Throwables.getRootCause(error) instanceof OutOfMemoryError ->
+                new CtlException(
+                        ExitCode.ERROR,
+                        "the response does not fit into the memory of ctl; ask for fewer keys. Only get in key order"
+                                + " reads a range of any size",
+                        error);
             case StatusRuntimeException rpcError -> RpcErrors.failure(rpcError);
             case NightjarException error -> JavaClient.failure(error);
             default -> throw e;

@@ -165,6 +165,11 @@ public final class CommandContext {
         return hex;
     }
 
+    /** Returns {@code --max-recv-bytes}, which is 0 unless it is set. */
+    public int maxResponseBytes() {
+        return maxResponseBytes;
+    }
+
     /** Returns {@code --max-request-bytes}, which is 0 unless it is set. */
     public int maxRequestBytes() {
         return maxRequestBytes;

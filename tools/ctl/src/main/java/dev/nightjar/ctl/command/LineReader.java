@@ -5,6 +5,7 @@
 package dev.nightjar.ctl.command;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.base.UserInput;
 import dev.nightjar.cli.text.RawText;
 import dev.nightjar.ctl.connection.CtlException;
 import dev.nightjar.ctl.connection.ExitCode;
@@ -17,16 +18,18 @@ import org.jspecify.annotations.Nullable;
 public final class LineReader {
 
     /** Well above the server's request size limit; bounds memory use on malformed input. */
-    static final int MAX_LINE_BYTES = 16 * 1024 * 1024;
+    public static final int MAX_LINE_BYTES = 16 * 1024 * 1024;
 
     private final InputStream in;
+    private boolean isFirst = true;
 
     public LineReader(InputStream in) {
         this.in = new BufferedInputStream(in);
     }
 
     /**
-     * Returns the next line without its newline, or null at end of input. An unterminated last line is discarded.
+     * Returns the next line without its newline, or null at end of input. A byte order mark before the first line is
+     * dropped.
      *
      * @throws CtlException if reading fails or the line is too long
      */
@@ -35,7 +38,10 @@ public final class LineReader {
         try {
             for (int b = in.read(); b != '\n'; b = in.read()) {
                 if (b < 0) {
-                    return null;
+                    if (line.size() == 0) {
+                        return null;
+                    }
+                    break;
                 }
                 if (line.size() == MAX_LINE_BYTES) {
                     throw new CtlException(
@@ -46,6 +52,9 @@ public final class LineReader {
         } catch (IOException e) {
             throw new CtlException(ExitCode.IO, "cannot read the input: " + e.getMessage(), e);
         }
-        return RawText.of(line.toByteString());
+        String text = RawText.of(line.toByteString());
+        boolean hasMark = isFirst && text.startsWith(UserInput.BYTE_ORDER_MARK);
+        isFirst = false;
+        return hasMark ? text.substring(1) : text;
     }
 }

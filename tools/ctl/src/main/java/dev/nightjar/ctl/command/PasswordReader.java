@@ -4,6 +4,7 @@
  */
 package dev.nightjar.ctl.command;
 
+import dev.nightjar.base.UserInput;
 import dev.nightjar.cli.Platform;
 import dev.nightjar.clientcore.Credentials.Password;
 import dev.nightjar.ctl.connection.CtlException;
@@ -21,8 +22,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PasswordReader {
 
-    /** Bounds memory use on malformed input. */
-    static final int MAX_PASSWORD_BYTES = 4096;
+    static final int MAX_PASSWORD_BYTES = UserInput.MAX_SECRET_BYTES;
 
     private final Console console;
     private final PrintStream prompts;
@@ -77,21 +77,29 @@ public final class PasswordReader {
      * @throws CtlException if the password is empty or the entries differ
      */
     public String promptForNew(String user) {
-        String password = prompt("Password of " + user + ": ");
-        if (password.isEmpty()) {
-            throw CtlException.badArguments("empty password");
-        }
+        String password = requireNotEmpty(prompt("Password of " + user + ": "));
         if (!password.equals(prompt("Type password of " + user + " again for confirmation: "))) {
             throw CtlException.badArguments("given passwords are different");
         }
         return password;
     }
 
-    /** Returns the first word of the next input line, without a prompt or an echo. */
-    public String readWord() {
+    /**
+     * Reads a new password without a prompt or an echo: the next line, without the white space around it.
+     *
+     * @throws CtlException if the password is empty
+     */
+    public String readNew() {
         try (PrintStream terminal = console.hideInput().get()) {
-            return readLine(terminal != null).strip().split("\\s", 2)[0];
+            return requireNotEmpty(readLine(terminal != null).strip());
         }
+    }
+
+    private static String requireNotEmpty(String password) {
+        if (password.isEmpty()) {
+            throw CtlException.badArguments("empty password");
+        }
+        return password;
     }
 
     private String readLine(boolean typed) {
@@ -106,14 +114,15 @@ public final class PasswordReader {
                 }
                 bytes.write(b);
             }
+            // The console of Windows sends text in its code page.
+            String line = typed && Platform.isWindows()
+                    ? bytes.toString(Charset.forName(System.getProperty("stdin.encoding"), StandardCharsets.UTF_8))
+                    : UserInput.text(bytes.toByteArray());
+            return line.endsWith("\r") ? line.substring(0, line.length() - 1) : line;
+        } catch (UserInput.InvalidException e) {
+            throw new CtlException(ExitCode.INVALID_INPUT, "the password is " + e.getMessage(), e);
         } catch (IOException e) {
             throw new CtlException(ExitCode.IO, "cannot read the password: " + e.getMessage(), e);
         }
-        // The console of Windows sends text in its code page.
-        String line = bytes.toString(
-                typed && Platform.isWindows()
-                        ? Charset.forName(System.getProperty("stdin.encoding"), StandardCharsets.UTF_8)
-                        : StandardCharsets.UTF_8);
-        return line.endsWith("\r") ? line.substring(0, line.length() - 1) : line;
     }
 }

@@ -36,6 +36,7 @@ import dev.nightjar.proto.v1.StreamInfo;
 import dev.nightjar.proto.v1.SubscribeResponse;
 import dev.nightjar.proto.v1.WatcherInfo;
 import dev.nightjar.proto.v1.WatcherTotals;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -51,9 +52,9 @@ final class FieldsPrinter extends Printer {
     }
 
     @Override
-    public void range(RangeResponse response) {
+    public void range(RangeResponse response, Iterator<KeyValue> kvs) {
         header(response.getHeader());
-        response.getKvsList().forEach(kv -> keyValue("", kv));
+        kvs.forEachRemaining(kv -> keyValue("", kv));
         field("More", Boolean.toString(response.getMore()));
         field("Count", Long.toString(response.getCount()));
     }

@@ -17,6 +17,7 @@ import java.math.BigInteger;
 import java.util.Base64;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -79,6 +80,17 @@ final class JsonEncoder {
                 property(field, value);
                 writer.endObject();
             }
+        }
+    }
+
+    /** Writes a repeated field into the currently open object, unless it is empty. */
+    void array(String name, Iterator<? extends Message> elements) throws IOException {
+        if (elements.hasNext()) {
+            writer.name(name).beginArray();
+            while (elements.hasNext()) {
+                message(elements.next());
+            }
+            writer.endArray();
         }
     }
 

@@ -14,9 +14,11 @@ import dev.nightjar.proto.etcdserverpb.LeaseStatus;
 import dev.nightjar.proto.etcdserverpb.LeaseTimeToLiveResponse;
 import dev.nightjar.proto.etcdserverpb.MemberAddResponse;
 import dev.nightjar.proto.etcdserverpb.MemberListResponse;
+import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import dev.nightjar.proto.etcdserverpb.ResponseHeader;
 import dev.nightjar.proto.etcdserverpb.WatchResponse;
 import dev.nightjar.proto.mvccpb.Event;
+import dev.nightjar.proto.mvccpb.KeyValue;
 import dev.nightjar.proto.v1.DescribeUsageResponse;
 import dev.nightjar.proto.v1.ListEntry;
 import dev.nightjar.proto.v1.ListWatchersResponse;
@@ -25,6 +27,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.io.Writer;
 import java.util.Base64;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Set;
 
@@ -43,6 +46,17 @@ final class JsonPrinter extends Printer {
     @Override
     void print(Message response) {
         print(json -> json.message(response));
+    }
+
+    @Override
+    public void range(RangeResponse summary, Iterator<KeyValue> kvs) {
+        print(json -> {
+            json.writer().beginObject();
+            json.fields(summary.toBuilder().clearMore().clearCount().build());
+            json.array("kvs", kvs);
+            json.fields(summary.toBuilder().clearHeader().build());
+            json.writer().endObject();
+        });
     }
 
     @Override

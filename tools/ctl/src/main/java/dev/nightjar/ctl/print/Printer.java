@@ -26,6 +26,7 @@ import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import dev.nightjar.proto.etcdserverpb.StatusResponse;
 import dev.nightjar.proto.etcdserverpb.TxnResponse;
 import dev.nightjar.proto.etcdserverpb.WatchResponse;
+import dev.nightjar.proto.mvccpb.KeyValue;
 import dev.nightjar.proto.v1.AddReplicaResponse;
 import dev.nightjar.proto.v1.DescribeStandbyResponse;
 import dev.nightjar.proto.v1.DescribeUsageResponse;
@@ -33,6 +34,7 @@ import dev.nightjar.proto.v1.ListEntry;
 import dev.nightjar.proto.v1.ListWatchersResponse;
 import dev.nightjar.proto.v1.PromoteStandbyResponse;
 import dev.nightjar.proto.v1.SubscribeResponse;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Set;
 
@@ -85,8 +87,13 @@ public abstract class Printer {
         throw new UnsupportedOperationException(response.getDescriptorForType().getName());
     }
 
-    public void range(RangeResponse response) {
-        print(response);
+    public final void range(RangeResponse response) {
+        range(response.toBuilder().clearKvs().build(), response.getKvsList().iterator());
+    }
+
+    /** Prints a range of any size, given a response without its key-values. */
+    public void range(RangeResponse summary, Iterator<KeyValue> kvs) {
+        throw new UnsupportedOperationException("range");
     }
 
     /** Prints a part of a listing, one entry per line, and flushes it. */

@@ -5,6 +5,9 @@
 package dev.nightjar.ctl.print;
 
 import com.google.protobuf.Message;
+import dev.nightjar.proto.etcdserverpb.RangeResponse;
+import dev.nightjar.proto.mvccpb.KeyValue;
+import java.util.Iterator;
 
 /** The {@code protobuf} format: the serialized response without framing. */
 final class ProtobufPrinter extends Printer {
@@ -17,5 +20,14 @@ final class ProtobufPrinter extends Printer {
     void print(Message response) {
         output.raw(response.toByteString());
         output.flush();
+    }
+
+    /** Protobuf messages are merged by concatenation. */
+    @Override
+    public void range(RangeResponse summary, Iterator<KeyValue> kvs) {
+        output.raw(summary.toBuilder().clearMore().clearCount().build().toByteString());
+        kvs.forEachRemaining(
+                kv -> output.raw(RangeResponse.newBuilder().addKvs(kv).build().toByteString()));
+        print(summary.toBuilder().clearHeader().build());
     }
 }

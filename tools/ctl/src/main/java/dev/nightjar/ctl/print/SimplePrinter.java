@@ -38,6 +38,7 @@ import dev.nightjar.proto.v1.ListEntry;
 import dev.nightjar.proto.v1.MemberInfo;
 import dev.nightjar.proto.v1.PromoteStandbyResponse;
 import dev.nightjar.proto.v1.SubscribeResponse;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -62,8 +63,8 @@ public final class SimplePrinter extends Printer {
     }
 
     @Override
-    public void range(RangeResponse response) {
-        response.getKvsList().forEach(kv -> keyValue(kv, valuesOnly));
+    public void range(RangeResponse response, Iterator<KeyValue> kvs) {
+        kvs.forEachRemaining(kv -> keyValue(kv, valuesOnly));
     }
 
     @Override

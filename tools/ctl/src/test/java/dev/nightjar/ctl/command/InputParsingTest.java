@@ -89,7 +89,8 @@ class InputParsingTest {
 
         assertThat(lines.readLine()).isEqualTo("a\udcff\r");
         assertThat(lines.readLine()).isEmpty();
-        assertThat(lines.readLine()).as("unterminated last line").isNull();
+        assertThat(lines.readLine()).as("unterminated last line").isEqualTo("b");
+        assertThat(lines.readLine()).isNull();
     }
 
     @Test

@@ -48,9 +48,9 @@ class PasswordReaderTest {
     void oversized_password_is_rejected() {
         String longest = "x".repeat(PasswordReader.MAX_PASSWORD_BYTES);
 
-        assertThat(passwords(longest + "\n", null).readWord()).isEqualTo(longest);
+        assertThat(passwords(longest + "\n", null).readNew()).isEqualTo(longest);
         assertThatExceptionOfType(CtlException.class)
-                .isThrownBy(() -> passwords(longest + "x\n", null).readWord());
+                .isThrownBy(() -> passwords(longest + "x\n", null).readNew());
     }
 
     private PasswordReader passwords(String input, @Nullable PrintStream terminal) {

@@ -164,6 +164,6 @@ public final class UserCommand extends AuthCommandGroup {
 
     private String newPassword(String user, boolean interactive) {
         PasswordReader passwords = new PasswordReader(context().console());
-        return interactive ? passwords.promptForNew(user) : passwords.readWord();
+        return interactive ? passwords.promptForNew(user) : passwords.readNew();
     }
 }

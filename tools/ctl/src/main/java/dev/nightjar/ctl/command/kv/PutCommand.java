@@ -5,6 +5,8 @@
 package dev.nightjar.ctl.command.kv;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
+import dev.nightjar.base.UserInput;
 import dev.nightjar.cli.text.RawText;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
@@ -32,6 +34,9 @@ import picocli.CommandLine.Parameters;
 public final class PutCommand extends CtlCommand {
 
     private static final String ARGUMENTS = "put command needs 1 argument and input from stdin or 2 arguments";
+
+    /** Far above the server's default limit, and a quarter of the heap. */
+    private static final int MAX_VALUE_BYTES = 64 << 20;
 
     @Parameters(paramLabel = "KEY [VALUE]", arity = "0..*")
     private List<String> arguments = List.of();
@@ -88,11 +93,13 @@ public final class PutCommand extends CtlCommand {
             return RawText.bytes(arguments.getLast());
         }
         try {
-            ByteString value = ByteString.readFrom(in);
+            ByteString value = UnsafeByteOperations.unsafeWrap(UserInput.bytes(in, MAX_VALUE_BYTES));
             if (value.isEmpty()) {
                 throw CtlException.badArguments(ARGUMENTS);
             }
             return value;
+        } catch (UserInput.InvalidException e) {
+            throw new CtlException(ExitCode.INVALID_INPUT, "the value is " + e.getMessage(), e);
         } catch (IOException e) {
             throw new CtlException(ExitCode.IO, "cannot read the value: " + e.getMessage(), e);
         }

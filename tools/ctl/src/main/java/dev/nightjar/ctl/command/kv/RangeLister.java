@@ -5,9 +5,6 @@
 package dev.nightjar.ctl.command.kv;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.clientcore.Errors;
-import dev.nightjar.clientcore.PageRange;
-import dev.nightjar.clientcore.RpcException;
 import dev.nightjar.ctl.connection.KeyRange;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.RangeResponse;
@@ -15,6 +12,7 @@ import dev.nightjar.proto.mvccpb.KeyValue;
 import dev.nightjar.proto.v1.ListEntry;
 import dev.nightjar.proto.v1.ListKeysRequest;
 import dev.nightjar.proto.v1.ListKeysResponse;
+import java.util.Objects;
 
 /**
  * Produces the pages of {@code Keys.ListKeys} from keys-only Range requests, for a server that lacks that method. Not
@@ -25,48 +23,31 @@ import dev.nightjar.proto.v1.ListKeysResponse;
  */
 final class RangeLister {
 
-    /** Sends a range request, and throws {@link RpcException} if it fails. */
-    @FunctionalInterface
-    interface Reader {
-        RangeResponse range(RangeRequest request, int maxResponseBytes);
-    }
-
-    /** Reading this many keys takes about as long as a round trip. */
-    static final int KEYS_PER_ROUND_TRIP = 256;
-
-    private static final int MAX_PAGE_KEYS = 8192;
-    private static final int TARGET_PAGE_BYTES = 2 << 20;
-
-    /** A larger response is discarded unread and requested again with one key. */
-    private static final int MAX_PAGE_BYTES = 16 << 20;
-
     private static final ByteString ZERO = ByteString.copyFrom(new byte[1]);
 
-    private final Reader reader;
+    private final RangePager pages;
     private final int prefixLength;
     private final int depth;
-    private long revision;
-    private PageRange keys;
-    private int pageKeys = KEYS_PER_ROUND_TRIP;
 
     /** Creates a lister for the prefix, start, revision and depth of a request. */
-    RangeLister(Reader reader, ListKeysRequest request) {
-        this.reader = reader;
+    RangeLister(RangePager.Reader reader, ListKeysRequest request) {
         this.prefixLength = request.getPrefix().size();
         this.depth = request.getDepth();
-        this.revision = request.getRevision();
-        this.keys = PageRange.of(
-                max(max(request.getPrefix(), request.getStart()), ZERO), KeyRange.prefixEnd(request.getPrefix()));
+        this.pages = new RangePager(
+                reader,
+                RangeRequest.newBuilder()
+                        .setKey(max(max(request.getPrefix(), request.getStart()), ZERO))
+                        .setRangeEnd(KeyRange.prefixEnd(request.getPrefix()))
+                        .setRevision(request.getRevision())
+                        .setKeysOnly(true)
+                        .build());
     }
 
     /** Returns the next page. Must not be called after a page without {@code next}. */
     ListKeysResponse nextPage() {
-        RangeResponse response = read();
-        if (revision == 0) {
-            revision = response.getHeader().getRevision();
-        }
-        ListKeysResponse.Builder page = ListKeysResponse.newBuilder().setRevision(revision);
-        ByteString start = keys.key();
+        RangeResponse response = pages.next();
+        ListKeysResponse.Builder page = ListKeysResponse.newBuilder().setRevision(pages.revision());
+        ByteString start = ZERO;
         for (KeyValue kv : response.getKvsList()) {
             if (compare(kv.getKey(), start) >= 0) {
                 ListEntry entry = entryOf(kv.getKey());
@@ -76,33 +57,12 @@ final class RangeLister {
                         : entry.getKey().concat(ZERO);
             }
         }
-        if (response.getMore()) {
-            adaptLimit(response, page.getEntriesCount());
+        if (response.getMore()) { // a round trip's worth of keys for each entry, so the keys read follow the entries
+            pages.limit((long) page.getEntriesCount() * RangePager.KEYS_PER_ROUND_TRIP);
         }
-        PageRange rest = keys.next(response, 0);
-        rest = rest == null ? null : rest.from(max(start, rest.key()));
-        if (rest != null) {
-            keys = rest;
-            page.setNext(rest.key());
-        }
-        return page.build();
-    }
-
-    private RangeResponse read() {
-        RangeRequest.Builder request = RangeRequest.newBuilder()
-                .setKey(keys.key())
-                .setRangeEnd(keys.end())
-                .setRevision(revision)
-                .setKeysOnly(true);
-        try {
-            return reader.range(request.setLimit(pageKeys).build(), MAX_PAGE_BYTES);
-        } catch (RpcException e) {
-            if (!Errors.isResponseTooLarge(e.status())) {
-                throw e;
-            }
-            pageKeys = 1;
-            return reader.range(request.setLimit(pageKeys).build(), Integer.MAX_VALUE);
-        }
+        pages.skipTo(start);
+        return page.setNext(Objects.requireNonNullElse(pages.position(), ByteString.EMPTY))
+                .build();
     }
 
     private ListEntry entryOf(ByteString key) {
@@ -116,13 +76,6 @@ final class RangeLister {
             }
         }
         return ListEntry.newBuilder().setKey(key).build();
-    }
-
-    /** Allows a round trip's worth of keys for each entry, so the keys that are read follow the entries. */
-    private void adaptLimit(RangeResponse response, int entries) {
-        long worthwhile = (long) entries * KEYS_PER_ROUND_TRIP;
-        long fitting = (long) pageKeys * TARGET_PAGE_BYTES / response.getSerializedSize();
-        pageKeys = Math.clamp(Math.min(worthwhile, fitting), 1, Math.min(4 * pageKeys, MAX_PAGE_KEYS));
     }
 
     private static ByteString max(ByteString one, ByteString other) {

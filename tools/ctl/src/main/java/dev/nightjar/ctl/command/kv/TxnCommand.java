@@ -5,20 +5,13 @@
 package dev.nightjar.ctl.command.kv;
 
 import dev.nightjar.ctl.command.CommandContext;
-import dev.nightjar.ctl.command.CommandLines;
-import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
-import dev.nightjar.ctl.command.LineReader;
-import dev.nightjar.ctl.command.Tokenizer;
 import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.ConnectionOptions;
 import dev.nightjar.ctl.connection.CtlException;
-import dev.nightjar.ctl.connection.ExitCode;
 import dev.nightjar.ctl.print.Printer;
-import dev.nightjar.proto.etcdserverpb.RequestOp;
 import dev.nightjar.proto.etcdserverpb.TxnRequest;
-import java.io.InputStream;
 import java.util.List;
-import java.util.function.Consumer;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -28,7 +21,7 @@ import picocli.CommandLine.Parameters;
         name = "txn",
         description = {
             "Runs a transaction read from standard input.",
-            "The input has three sections, each terminated by an empty line:",
+            "The input has three sections, separated by one empty line:",
             "1. Comparisons, such as mod(\"KEY\") > \"0\" (mod, create, version, value or lease; =, !=, < or >).",
             "2. Requests to run if all comparisons succeed: get, put and del with their flags.",
             "3. Requests to run otherwise."
@@ -49,60 +42,10 @@ public final class TxnCommand extends CtlCommand {
             throw CtlException.badArguments("txn command does not accept argument");
         }
         Printer printer = context.printer(Printer.Kind.KV);
-        TxnRequest request = read(context.console());
-        try (Connection connection = context.connect()) {
+        ConnectionOptions options = context.connectionOptions(); // a password precedes the transaction
+        TxnRequest request = new TxnReader(context.console(), interactive).read();
+        try (Connection connection = Connection.open(options)) {
             printer.txn(connection.kv().txn(request));
         }
-    }
-
-    private TxnRequest read(Console console) {
-        LineReader lines = new LineReader(console.in());
-        TxnRequest.Builder request = TxnRequest.newBuilder();
-        prompt(console, "compares:");
-        readList(lines, line -> request.addCompare(CompareParser.parse(line)));
-        prompt(console, "success requests (get, put, del):");
-        readList(lines, line -> request.addSuccess(operation(line)));
-        prompt(console, "failure requests (get, put, del):");
-        readList(lines, line -> request.addFailure(operation(line)));
-        return request.build();
-    }
-
-    private void prompt(Console console, String text) {
-        if (interactive) {
-            console.out().print(text + "\n");
-            console.out().flush();
-        }
-    }
-
-    /** Passes each line to {@code reader} until an empty line is read. */
-    private static void readList(LineReader lines, Consumer<String> reader) {
-        for (String line = lines.readLine(); ; line = lines.readLine()) {
-            if (line == null) {
-                throw new CtlException(ExitCode.INVALID_INPUT, "EOF");
-            }
-            if (line.isBlank()) {
-                return;
-            }
-            reader.accept(line.strip());
-        }
-    }
-
-    private static RequestOp operation(String line) {
-        List<String> words = Tokenizer.split(line);
-        List<String> arguments = words.subList(1, words.size());
-        RequestOp.Builder operation = RequestOp.newBuilder();
-        switch (words.getFirst()) {
-            case "get" ->
-                operation.setRequestRange(CommandLines.parse(new GetCommand(), arguments, ExitCode.INVALID_INPUT)
-                        .txnRequest());
-            case "put" ->
-                operation.setRequestPut(CommandLines.parse(new PutCommand(), arguments, ExitCode.INVALID_INPUT)
-                        .request(InputStream.nullInputStream()));
-            case "del" ->
-                operation.setRequestDeleteRange(CommandLines.parse(new DelCommand(), arguments, ExitCode.INVALID_INPUT)
-                        .request());
-            default -> throw new CtlException(ExitCode.INVALID_INPUT, "invalid txn request: " + line);
-        }
-        return operation.build();
     }
 }

@@ -68,9 +68,9 @@ class RangeListerTest {
 
         assertThat(list("/t/", 1)).hasSize(folders);
 
-        assertThat(readKeys).isLessThanOrEqualTo((folders + 1L) * RangeLister.KEYS_PER_ROUND_TRIP);
+        assertThat(readKeys).isLessThanOrEqualTo((folders + 1L) * RangePager.KEYS_PER_ROUND_TRIP);
         assertThat(requests)
-                .isLessThanOrEqualTo(keysPerFolder < RangeLister.KEYS_PER_ROUND_TRIP ? 200 : folders * 3 / 2 + 10);
+                .isLessThanOrEqualTo(keysPerFolder < RangePager.KEYS_PER_ROUND_TRIP ? 200 : folders * 3 / 2 + 10);
         assertThat(countedKeys).isLessThan(30 * 100_000);
     }
 
