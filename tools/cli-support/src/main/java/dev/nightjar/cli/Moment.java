@@ -8,6 +8,7 @@ import java.math.BigDecimal;
 import java.time.DateTimeException;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.LocalDate;
 import java.time.LocalDateTime;
 import java.time.LocalTime;
 import java.time.OffsetDateTime;
@@ -18,6 +19,7 @@ import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,6 +39,9 @@ public record Moment(long revision, @Nullable Instant time) {
     public static final String FORMS = "a revision, an age (10m, 2d), a local time (14:05, 2026-12-29T14:05)"
             + " or RFC 3339 (2026-12-29T13:05:00Z)";
 
+    /** The years in which a number is taken for a mistyped date or Unix time. */
+    private static final Pattern PLAUSIBLE_DATE = Pattern.compile("20\\d\\d-.*");
+
     private static final DateTimeFormatter RFC_3339 =
             DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSSXXX", Locale.ROOT);
     private static final Pattern AGE_PART = Pattern.compile("(\\d+(?:\\.\\d+)?)(ms|[dhms])");
@@ -52,6 +57,31 @@ public record Moment(long revision, @Nullable Instant time) {
             return new Moment(Long.parseLong(text), null);
         } catch (NumberFormatException _) {
             return new Moment(0, parseTime(text, ZonedDateTime.now(ZoneId.systemDefault())));
+        }
+    }
+
+    /**
+     * Explains that this revision does not exist yet. If it looks like a date or a Unix time, the text shows how to write
+     * that.
+     *
+     * @param option the flag that has this value
+     * @param newest the newest revision that exists
+     */
+    public String describeFuture(String option, long newest) {
+        String text = "%s is a future revision: %d is after the newest one, %d".formatted(option, revision, newest);
+        return Stream.of(asDate(), format(revision * 1000), format(revision))
+                .filter(PLAUSIBLE_DATE.asMatchPredicate())
+                .findFirst()
+                .map(time -> text + ". A plain number is always a revision; for a time, write " + time)
+                .orElse(text);
+    }
+
+    private String asDate() {
+        try {
+            return LocalDate.parse(Long.toString(revision), DateTimeFormatter.BASIC_ISO_DATE)
+                    .toString();
+        } catch (DateTimeException _) {
+            return "";
         }
     }
 

@@ -39,6 +39,21 @@ class MomentTest {
     }
 
     @ParameterizedTest
+    @CsvSource({"20270104, 2027-01-04", "1799020800, 2027-01-04T00:00:00Z", "1799020800250, 2027-01-04T00:00:00.250Z"})
+    void future_revision_that_looks_like_a_time_is_explained(long revision, String time) {
+        String text = new Moment(revision, null).describeFuture("--since", 9);
+
+        assertThat(Moment.parse(text.replaceFirst(".*; for a time, write ", "")))
+                .isEqualTo(Moment.parse(time));
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {10, 20271301, Long.MAX_VALUE})
+    void other_future_revision_gets_no_time(long revision) {
+        assertThat(new Moment(revision, null).describeFuture("--since", 9)).endsWith("is after the newest one, 9");
+    }
+
+    @ParameterizedTest
     @ValueSource(longs = {0, -1, 1405, Long.MAX_VALUE})
     void integer_is_a_revision(long revision) {
         assertThat(Moment.parse(Long.toString(revision))).isEqualTo(new Moment(revision, null));

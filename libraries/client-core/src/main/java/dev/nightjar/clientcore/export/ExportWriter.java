@@ -74,6 +74,11 @@ public final class ExportWriter {
         out.write('\n');
     }
 
+    /** Adds a comment that keys are missing. It has no count, so that the file does not change as leases come and go. */
+    public void noteLeasedKeys() throws IOException {
+        print("# Keys with a lease are left out.\n");
+    }
+
     /** Marks the file as complete. Call this only if all earlier writes have succeeded. */
     public void end() throws IOException {
         print("end: true\n");

@@ -52,7 +52,10 @@ final class Lines {
     }
 
     private String read() throws IOException {
-        number++;
+        if (number++ == 0 && limit > 1 && startsLikeUtf16()) {
+            throw error("the text is not in UTF-8, but looks like UTF-16, which > writes in Windows PowerShell;"
+                    + " save it as UTF-8");
+        }
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         boolean complete = false;
         while (!complete && fill()) {
@@ -72,6 +75,12 @@ final class Lines {
         return decode(bytes.toByteArray());
     }
 
+    /** Looks for a byte order mark, or the zero byte of an ASCII character. */
+    private boolean startsLikeUtf16() {
+        int first = (buffer[0] & 0xff) << 8 | (buffer[1] & 0xff);
+        return first == 0xfeff || first == 0xfffe || (buffer[0] == 0) != (buffer[1] == 0);
+    }
+
     private boolean fill() throws IOException {
         if (position == limit) {
             position = 0;
@@ -86,7 +95,7 @@ final class Lines {
         try {
             line = UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes, 0, length)).toString();
         } catch (CharacterCodingException e) {
-            throw error("the text is not in UTF-8");
+            throw error("the text is not in UTF-8; save it as UTF-8");
         }
         if (line.chars().anyMatch(character -> character < ' ' && character != '\t')) {
             throw error("the line contains a control character; write it as an escape in double quotes");

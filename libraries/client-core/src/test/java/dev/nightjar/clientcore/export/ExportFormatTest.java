@@ -216,7 +216,8 @@ class ExportFormatTest {
         assertThatThrownBy(() -> read("a: b")).hasMessage("line 1: expected the line 'nightjar-export: 1'");
         assertThatThrownBy(() -> read("nightjar-export: 1\nkeys:\nend: true"))
                 .hasMessage("line 2: expected the line 'prefix: PREFIX'");
-        assertThatThrownBy(() -> read(HEADER.getBytes(UTF_16))).hasMessage("line 1: the text is not in UTF-8");
+        assertThatThrownBy(() -> read(HEADER.getBytes(UTF_16)))
+                .hasMessageStartingWith("line 1: the text is not in UTF-8, but looks like UTF-16");
     }
 
     private static String write(ByteString prefix, Map<ByteString, ByteString> entries) throws IOException {
@@ -224,6 +225,9 @@ class ExportFormatTest {
         ExportWriter writer = new ExportWriter(out, prefix);
         for (Map.Entry<ByteString, ByteString> entry : entries.entrySet()) {
             writer.write(entry.getKey(), entry.getValue());
+        }
+        if (prefix.isEmpty()) { // the comment must not become part of any kind of value
+            writer.noteLeasedKeys();
         }
         writer.end();
         return out.toString(UTF_8);

@@ -84,7 +84,6 @@ public final class LogPrinter {
         if (values != null) {
             endRow();
             values.lines().forEach(line -> lines.accept(" ".repeat(10) + line));
-            flush.run();
         }
     }
 
