@@ -9,6 +9,7 @@ import static dev.nightjar.integration.history.RevertTest.typed;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.gson.JsonParser;
 import com.google.protobuf.ByteString;
 import dev.nightjar.integration.driver.Accounts;
 import dev.nightjar.integration.driver.ApiClient;
@@ -28,6 +29,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.IntConsumer;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -38,7 +41,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.AfterParameterizedClassInvocation;
 import org.junit.jupiter.params.BeforeParameterizedClassInvocation;
 import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Each test starts with an empty store. */
 @ParameterizedClass
@@ -182,7 +187,8 @@ class ExportImportTest {
         api.put("app/plain", "old");
 
         Run export = ctl("export app/");
-        assertThat(export.out()).isEqualTo(HEADER + "  \"app/plain\": \"old\"\n" + END);
+        assertThat(export.out())
+                .isEqualTo(HEADER + "  \"app/plain\": \"old\"\n# Keys with a lease are left out.\n" + END);
         assertThat(export.err()).contains("Keys that are not exported, because they have a lease: 2.");
         write(export.out());
         assertThat(ctl("import -y --delete " + file).code()).isZero();
@@ -203,18 +209,228 @@ class ExportImportTest {
     }
 
     @Test
-    void export_stays_at_one_revision_and_fails_if_that_is_compacted() {
-        long revision = api.fill(100, i -> ApiClient.putRequest("app/%03d".formatted(i), copyFromUtf8("old")));
+    void export_stays_at_one_revision_whenever_that_is_compacted() {
+        long revision = api.fill(200, i -> ApiClient.putRequest("app/%03d".formatted(i), copyFromUtf8("old")));
         String expected = ctl("export app/").out();
 
-        assertThat(export(() -> api.put("app/099", "new")).out()).isEqualTo(expected);
+        assertThat(export(() -> api.put("app/199", "new")).out()).isEqualTo(expected);
         assertThat(ctl("export app/ --rev " + revision).out()).isEqualTo(expected);
+        api.put("app/199", "old");
+        assertThat(export(() -> api.compact(api.put("other", ""))).out()).isEqualTo(expected);
+        assertThat(beforeCalls("Range", "export app/", _ -> api.compact(api.put("other", "")))
+                        .out())
+                .isEqualTo(expected);
 
-        Run compacted = export(() -> api.compact(api.put("other", "")));
-        assertThat(compacted.code()).isEqualTo(1);
-        assertThat(compacted.err()).contains("revision " + (revision + 1) + " has been compacted");
-        assertThat(compacted.out()).contains("app/000").doesNotContain(END);
-        assertThat(ctl("export app/ --rev " + revision).out()).isEmpty();
+        // Keys that have been read, and keys that have not, change before every request.
+        Run busy = beforeCalls("Range", "export app/", call -> {
+            api.delete("app/%03d".formatted(call));
+            api.delete("app/%03d".formatted(198 - call));
+            api.put("app/000", "first " + call);
+            api.put("app/000/" + call, "new");
+            api.compact(api.put("app/199", "last " + call));
+        });
+        assertThat(busy).isEqualTo(ctl("export app/"));
+        assertThat(busy.code()).isZero();
+
+        long named = api.revision();
+        Run lost = beforeCalls("Range", "export app/ --rev " + named, call -> {
+            if (call == 4) {
+                api.compact(api.put("app/199", "lost"));
+            }
+        });
+        assertThat(lost.err()).contains("revision " + named + " has been compacted", "backup");
+        assertThat(lost.out()).isEmpty();
+    }
+
+    @Test
+    void dry_run_shows_the_values_and_has_an_exit_code_for_differences() {
+        api.put("app/changed", "old");
+        long revision = api.put("app/extra", "");
+        write(HEADER + "  app/changed: new\n  app/created: \"1\\n\"\n" + END);
+
+        Run text = ctl("import --dry-run --delete -y " + file);
+        Run json = ctl("import --dry-run --delete -w json " + file);
+
+        assertThat(text.out().lines())
+                .containsExactly(
+                        "~ \"app/changed\" \"old\" -> \"new\"",
+                        "+ \"app/created\" \"1\\n\"",
+                        "- \"app/extra\" \"\"",
+                        "From revision " + revision + " to " + file + ": 2 to put, 1 to delete.",
+                        "To import only these changes, pass --reviewed-at=" + mark(json));
+        assertThat(JsonParser.parseString(json.out()))
+                .isEqualTo(JsonParser.parseString("""
+                {"revision": %d, "changes": [
+                  {"type": "update", "key": "YXBwL2NoYW5nZWQ=", "prev_value": "b2xk", "value": "bmV3"},
+                  {"type": "create", "key": "YXBwL2NyZWF0ZWQ=", "value": "MQo="},
+                  {"type": "delete", "key": "YXBwL2V4dHJh", "prev_value": ""}],
+                 "reviewed_at": "%s"}""".formatted(revision, mark(json))));
+        assertThat(List.of(text.code(), json.code())).containsOnly(7);
+        assertThat(text.err() + json.err()).isEmpty();
+        assertThat(api.revision()).isEqualTo(revision);
+
+        assertThat(ctl("import -y " + file).code()).isZero();
+        assertThat(ctl("import --dry-run " + file).code()).isZero();
+        assertThat(ctl("import -y -w json " + file).code()).isEqualTo(4);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"changed", "deleted", "created", "extra"})
+    void reviewed_import_writes_nothing_after_a_later_change(String name) {
+        api.put("app/changed", "old");
+        long reviewed = api.put("app/deleted", "same");
+        write(HEADER + "  app/changed: new\n  app/created: new\n  app/deleted: same\n  app/other: new\n" + END);
+        String command = "import -y --delete " + file + " --reviewed-at ";
+        String mark = mark(ctl("import --dry-run --delete -w json " + file));
+        if (name.equals("deleted")) {
+            api.delete("app/deleted");
+        } else {
+            api.put("app/" + name, "hotfix");
+        }
+
+        for (String review : List.of(Long.toString(reviewed), mark)) {
+            Run run = ctl(command + review);
+            assertThat(run.out())
+                    .containsOnlyOnce("!")
+                    .contains(name + "\" is not imported, because it has changed since revision " + reviewed);
+            assertThat(run.err()).contains("Nothing was changed");
+            assertThat(run.code()).isOne();
+        }
+        api.compact(reviewed + 1);
+        assertThat(ctl(command + reviewed).code()).isOne();
+        assertThat(ctl(command + mark).code()).isOne();
+        assertThat(api.revision()).isEqualTo(reviewed + 1);
+    }
+
+    @Test
+    void review_outlives_other_changes_and_a_compaction_but_not_another_file_or_cluster() {
+        long reviewed = api.put("app/a", "old");
+        String text = HEADER + "  app/a: new\n  app/b: new\n" + END;
+        write(text);
+        String mark = mark(ctl("import --dry-run -w json " + file));
+        String command = "import -y " + file + " --reviewed-at ";
+        long later = api.put("app/unrelated", "");
+
+        assertThat(ctl(command + reviewed + " --dry-run").code()).isEqualTo(7);
+        assertThat(ctl(command + (later + 1)).err()).contains("--reviewed-at is a future revision");
+        assertThat(ctl(command + "0").code()).isEqualTo(128);
+        api.compact(later);
+        assertThat(ctl(command + reviewed).err()).contains("has been compacted", "--dry-run");
+        write(text.replace("b: new", "b: edited"));
+        assertThat(ctl(command + mark).err()).contains("not those that were reviewed");
+        write(text);
+        try (ServerUnderTest other = startServer(kind, "other");
+                ApiClient client = new ApiClient(other.endpoint())) {
+            client.put("app/a", "old");
+            String otherMark = mark(ctl(other, "import --dry-run -w json " + file));
+            assertThat(ctl(command + otherMark.replaceFirst("\\d+", Long.toString(later)))
+                            .err())
+                    .contains("not those that were reviewed");
+        }
+        assertThat(api.revision()).isEqualTo(later);
+
+        assertThat(ctl(command + mark).out()).contains("Imported");
+        assertThat(ctl(command + mark).code()).isZero();
+        assertThat(state()).isEqualTo(Map.of("app/a", "new", "app/b", "new", "app/unrelated", ""));
+    }
+
+    @Test
+    void pipe_copies_a_prefix_also_into_itself_and_back() {
+        api.put("app/a", "1");
+        api.put("app/v2/stale", "2");
+
+        assertThat(pipe("export app/", "--to-prefix app/v2/ --delete").out()).contains("revert \"app/v2/\"");
+        assertThat(state()).isEqualTo(Map.of("app/a", "1", "app/v2/a", "1", "app/v2/v2/stale", "2"));
+        assertThat(pipe("export app/v2/", "--to-prefix app/ --delete").code()).isZero();
+        assertThat(state()).isEqualTo(Map.of("app/a", "1", "app/v2/stale", "2"));
+
+        assertThat(pipe("export app/", "--to-prefix new").err()).contains("--to-prefix=new/");
+        assertThat(pipe("export app/", "--to-prefix= --delete").err()).contains("--delete needs");
+        assertThat(pipe("export app/a", "--to-prefix=").err()).contains("line 4: the key would be empty");
+        assertThat(pipe("export app/a", "--to-prefix b").out()).contains("revert --prefix \"b\"");
+        assertThat(state()).isEqualTo(Map.of("app/a", "1", "app/v2/stale", "2", "b", "1"));
+    }
+
+    @Test
+    void json_of_get_and_of_consul_is_imported() {
+        api.put("app/a", "1");
+        api.put("app/empty", "");
+        putLeased("app/lock", api.grant(600));
+        api.put("new/stale", "");
+        String get = "get app/ --prefix -w json";
+
+        assertThat(pipe(get, "--delete").err()).contains("--delete needs", "--from-prefix");
+        assertThat(pipe(get + " --limit 1", "").code()).isEqualTo(3);
+        assertThat(pipe(get + " --keys-only", "").code()).isEqualTo(3);
+        assertThat(pipe(get, "--from-prefix app/e").err()).contains("entry 1: the key does not start with");
+        assertThat(pipe(get, "").out()).isEqualTo("Nothing to write.\n");
+        assertThat(pipe(get, "--from-prefix app/ --to-prefix new/ --delete").err())
+                .contains("have a lease in the file: 1.");
+        write("[{\"key\": \"db/url\", \"flags\": 0, \"value\": \"eA==\"}]");
+        assertThat(ctl("import -y --to-prefix consul/ " + file).code()).isZero();
+
+        assertThat(state())
+                .hasSize(6)
+                .containsAllEntriesOf(Map.of("new/a", "1", "new/empty", "", "consul/db/url", "x"));
+    }
+
+    @Test
+    void largest_value_and_key_that_put_accepts_come_back() {
+        int size = (3 << 19) - 24;
+        while (ctl(typed("x".repeat(size), () -> {}), "put app/a").err().contains("request is too large")) {
+            size--;
+        }
+        assertThat(size).isLessThan((3 << 19) - 24);
+        String largest = ctl("export app/").out();
+        api.put("app/" + "k".repeat((3 << 19) - 40), "");
+        Map<String, String> before = state();
+        write(ctl("export app/").out());
+        deleteAll();
+
+        assertThat(ctl("import -y " + file).code()).isZero();
+        assertThat(state().equals(before)).isTrue();
+        write(largest);
+        assertThat(ctl("import -y --delete " + file).code()).isZero();
+        assertThat(keys()).hasSize(1);
+
+        api.put("app/a", "old");
+        Run early = ctl(typed("y\n", () -> api.put("app/a", "early")), "import " + file);
+        assertThat(early.out()).contains("\"app/a\" is not imported, because it has changed");
+        assertThat(state()).isEqualTo(Map.of("app/a", "early"));
+
+        Run late = beforeCalls("Put", "import -y " + file, _ -> api.put("app/a", "late"));
+        assertThat(late.err()).contains("has overwritten a concurrent change", "to revision " + (api.revision() - 1));
+        assertThat(late.code()).isOne();
+    }
+
+    private static String mark(Run json) {
+        return JsonParser.parseString(json.out())
+                .getAsJsonObject()
+                .get("reviewed_at")
+                .getAsString();
+    }
+
+    private static Run pipe(String source, String importFlags) {
+        return ctl(typed(ctl(source).out(), () -> {}), ("import - -y " + importFlags).strip());
+    }
+
+    /** Runs an action before each call of a KV method, with the number of the call from 1. */
+    private static Run beforeCalls(String method, String command, IntConsumer action) {
+        AtomicInteger calls = new AtomicInteger();
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        ByteArrayOutputStream err = new ByteArrayOutputStream() {
+            @Override
+            public synchronized void write(byte[] bytes, int offset, int length) {
+                String line = new String(bytes, offset, length, UTF_8);
+                if (line.endsWith("KV/" + method + "\n")) {
+                    action.accept(calls.incrementAndGet());
+                } else if (!line.startsWith("debug: ")) {
+                    super.write(bytes, offset, length);
+                }
+            }
+        };
+        int code = RevertTest.ctl(server, InputStream.nullInputStream(), out, err, command + " --debug");
+        return new Run(code, out.toString(UTF_8), err.toString(UTF_8));
     }
 
     @Test
@@ -283,7 +499,7 @@ class ExportImportTest {
         void run() throws IOException;
     }
 
-    /** Exports the prefix, and runs an action at the first write to standard output, which follows the first page. */
+    /** Exports the prefix, and runs an action at the first write to standard output. */
     private static Run export(Action action) {
         ByteArrayOutputStream printed = new ByteArrayOutputStream();
         OutputStream out = new OutputStream() {

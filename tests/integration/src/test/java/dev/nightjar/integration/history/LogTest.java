@@ -95,6 +95,40 @@ class LogTest {
                 .doesNotContain("\"value\"");
     }
 
+    @Test
+    void argument_is_one_key_unless_it_ends_in_a_slash() {
+        put("k/url", "1");
+        long last = put("k/url2", "2");
+
+        assertThat(changes(ctl("log k/url").out())).containsExactly("put k/url");
+        assertThat(changes(ctl("log --prefix k/url").out())).containsExactly("put k/url2", "put k/url");
+        assertThat(ctl("log k/url --since " + (last + 1))).isEqualTo(new Run(0, "", ""));
+        assertThat(ctl("log k/url --since " + (last + 2)).code()).isEqualTo(128);
+        assertThat(ctl("log --keys k/")).isEqualTo(new Run(0, "", ""));
+        assertThat(ctl("log k/absent")).isEqualTo(new Run(0, "", ""));
+        ctl("del --prefix k/");
+        assertThat(ctl("log k").err()).contains("there is no key \"k\"", "--prefix");
+    }
+
+    @Test
+    void values_are_read_in_batches_within_the_response_limit() {
+        api.fill(300, i -> ApiClient.putRequest("v/" + i, ByteString.copyFromUtf8("old" + i)));
+        api.fill(300, i -> ApiClient.putRequest("v/" + i, ByteString.copyFromUtf8("new" + i)));
+
+        Run log = ctl("log v/ --diff --debug");
+
+        assertThat(log.out()).containsPattern("put v/299\n +-old299\n +\\+new299\n");
+        assertThat(log.out()).hasLineCount(1 + 300 * 2 + 300 * 3);
+        assertThat(log.err().lines().filter(line -> line.matches(".*KV/\\w+")).count())
+                .isLessThan(20);
+
+        String large = "x".repeat(100_000);
+        api.fill(3, i -> ApiClient.putRequest("v/5" + i, ByteString.copyFromUtf8(large)));
+        assertThat(ctl("log --prefix v/5 --diff --max-recv-bytes 150000"))
+                .isEqualTo(ctl("log --prefix v/5 --diff"))
+                .matches(run -> run.out().contains(large));
+    }
+
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
         --since 3 --until 2                   | --since is after --until
@@ -102,6 +136,8 @@ class LogTest {
         --since 2026-01-01 --until 2026-01-01 | is not before --until (2026-01-01T00:00:00.000
         --until 2 --follow                    | --follow and --until cannot be set at the same time
         --since 999999 --follow               | --since is a future revision
+        --since 20270104                      | write 2027-01-04
+        --until 1799020800                    | --until is a future revision
         --until -1                            | must not be negative
         --kind get                            | --kind must be put or delete
         """)
@@ -185,6 +221,8 @@ class LogTest {
                 .matcher(get.err());
         assertThat(oldest.find()).as(get.err()).isTrue();
         assertThat(get.code()).isEqualTo(1);
+        assertThat(List.of(get.err(), log.err()))
+                .allMatch(text -> text.contains("--auto-compaction-retention") && text.contains("nightjar backup"));
         assertThat(ctl("get c/a --rev " + oldest.group(1)).out()).isEqualTo("c/a\ntwo\n");
     }
 

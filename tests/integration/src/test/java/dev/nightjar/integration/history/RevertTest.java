@@ -154,7 +154,7 @@ class RevertTest {
         assertThat(ctl("revert -y --keys --to " + good).err()).contains("needs one or more keys");
         assertThat(ctl("revert -y --keys app/1 app/10 --exclude app/1 --to " + good)
                         .err())
-                .contains("cannot be used with --keys");
+                .contains("--exclude needs a prefix");
     }
 
     @Test
@@ -206,19 +206,40 @@ class RevertTest {
     }
 
     @Test
-    void value_just_below_the_request_limit_holds_up_no_other_key() {
+    void value_just_below_the_request_limit_is_reverted() {
         api.put("app/a", "old");
         api.put("app/large", "x".repeat((3 << 19) - 35));
         long good = api.put("app/z", "old");
         deleteAll();
 
-        Run run = ctl("revert app/ -y --to " + good);
-
-        assertThat(run.code()).isEqualTo(1);
-        assertThat(run.out()).contains("\"app/large\" is not reverted, because its value is too large");
-        assertThat(state().keySet()).containsOnly("app/a", "app/z");
-        assertThat(ctl("revert app/ -y --overwrite --to " + good).code()).isZero();
+        assertThat(ctl("revert app/ -y --to " + good).code()).isZero();
         assertThat(keys()).hasSize(3);
+    }
+
+    @Test
+    void argument_is_one_key_unless_it_ends_in_a_slash() {
+        long good = api.put("app/db/url", "old");
+        api.put("app/db/url", "new");
+        long last = api.put("app/db/url2", "new");
+
+        assertThat(ctl("diff app/db/url --from " + good).out()).isEqualTo("~ \"app/db/url\" \"old\" -> \"new\"\n");
+        assertThat(ctl("diff app/db/url2 app/db/url --from " + good).out()).hasLineCount(2);
+        assertThat(ctl("diff --prefix app/db/url --from " + good).out()).hasLineCount(2);
+        assertThat(ctl("diff --keys app/db/ --from " + good)).isEqualTo(new Run(0, "", ""));
+        assertThat(ctl("diff app/absent --from " + good)).isEqualTo(new Run(0, "", ""));
+        for (String command : List.of("diff app/db --from ", "revert -y app/db --to ", "revert -y app/db/ a --to ")) {
+            Run run = ctl(command + good);
+            assertThat(run.err()).contains("prefix", "--keys");
+            assertThat(run.code()).isEqualTo(128);
+        }
+        assertThat(api.revision()).isEqualTo(last);
+
+        assertThat(ctl("revert -y app/db/url --to " + good).code()).isZero();
+        assertThat(state()).isEqualTo(Map.of("app/db/url", "old", "app/db/url2", "new"));
+        deleteAll();
+        assertThat(ctl("revert -y app/db --to " + good).err()).contains("--prefix");
+        assertThat(ctl("revert -y --prefix app/db --to " + good).code()).isZero();
+        assertThat(state()).isEqualTo(Map.of("app/db/url", "old"));
     }
 
     @Test
@@ -315,11 +336,16 @@ class RevertTest {
         assertThat(state()).containsEntry("app/a", "old");
         long last = api.put("app/a", "bad");
 
-        String error =
-                "revision " + good + " has been compacted; the oldest available revision is " + (good + 3) + "\n";
-        assertThat(ctl("revert app/ -y --to " + good)).isEqualTo(new Run(1, "", "Error: " + error));
-        assertThat(ctl("diff app/ --from " + good)).isEqualTo(new Run(1, "", "Error: " + error));
-        assertThat(ctl("revert app/ -y --to " + (last + 1)).err()).contains("future revision");
+        for (String command : List.of("revert app/ -y --to ", "diff app/ --from ")) {
+            Run run = ctl(command + good);
+            assertThat(run.err())
+                    .startsWith("Error: revision %d has been compacted; the oldest available revision is %d\n"
+                            .formatted(good, good + 3))
+                    .contains("--auto-compaction-retention", "nightjar backup restore");
+            assertThat(run.code()).isOne();
+            assertThat(ctl(command + (last + 1)).err()).contains("future revision");
+            assertThat(ctl(command + "20270104").err()).contains("future revision", "write 2027-01-04");
+        }
         assertThat(ctl("revert app/ -y").err()).contains("--to needs a revision");
         assertThat(api.revision()).isEqualTo(last);
     }

@@ -13,6 +13,11 @@ import java.time.Instant;
 
 /** Asks a server for the revision of a {@link Moment}. */
 public final class Moments {
+    /** The line that follows a report of compacted history. */
+    public static final String COMPACTION_HINT =
+            "The server's --auto-compaction-retention sets how much history is kept."
+                    + " If there is a backup, 'nightjar backup log' and 'nightjar backup restore --at' reach older history.";
+
     private Moments() {}
 
     /**
@@ -29,14 +34,15 @@ public final class Moments {
         if (found.getRevision() == 0) {
             throw new CtlException(
                     ExitCode.ERROR,
-                    "%s %s; the oldest available time is %s, and the oldest revision with a time is %d"
+                    "%s %s; the oldest available time is %s, and the oldest revision with a time is %d%s"
                             .formatted(
                                     Moment.format(time.toEpochMilli()),
                                     found.getCompacted()
                                             ? "is in history that has been compacted"
                                             : "is before the first recorded time",
                                     timeIncluding(found.getOldestTimeMs()),
-                                    found.getOldestRevision()));
+                                    found.getOldestRevision(),
+                                    found.getCompacted() ? "\n" + COMPACTION_HINT : ""));
         }
         console.notice("Using revision " + found.getRevision() + " (" + timeIncluding(found.getTimeMs()) + ").");
         return found.getRevision();

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.ctl.connection;
 
-/** Process exit codes, identical to etcdctl's. */
+/** Process exit codes, identical to etcdctl's, which lacks {@link #DIFFERS}. */
 public enum ExitCode {
     SUCCESS(0),
     /** The server rejected the request, or another error occurred. */
@@ -19,6 +19,8 @@ public enum ExitCode {
     INTERRUPTED(5),
     /** Reading input or writing output failed. */
     IO(6),
+    /** A dry run has found differences. */
+    DIFFERS(7),
     /** The command-line arguments are invalid. */
     BAD_ARGUMENTS(128);
 

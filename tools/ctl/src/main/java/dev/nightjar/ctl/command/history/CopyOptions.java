@@ -4,9 +4,9 @@
  */
 package dev.nightjar.ctl.command.history;
 
+import dev.nightjar.NightjarException;
 import dev.nightjar.cli.Moment;
 import dev.nightjar.ctl.command.CommandContext;
-import dev.nightjar.ctl.command.Moments;
 import dev.nightjar.ctl.command.PasswordReader;
 import dev.nightjar.ctl.connection.Connection;
 import dev.nightjar.ctl.connection.ConnectionOptions;
@@ -63,11 +63,12 @@ final class CopyOptions {
     }
 
     /** Opens the old state in the copy, or in {@code live} if there is none. A null moment is the copy's latest state. */
-    OldState open(CommandContext context, Connection live, List<KeyRange> ranges, @Nullable Moment moment) {
+    OldState open(
+            CommandContext context, Connection live, List<KeyRange> ranges, String option, @Nullable Moment moment) {
         RangeHistory liveHistory = new RangeHistory(live, ranges);
         if (endpoints == null) {
-            long revision = Moments.resolve(Objects.requireNonNull(moment), live, context.console());
-            return new OldState(revision, liveHistory.keysAt(revision), null);
+            long revision = liveHistory.resolve(option, Objects.requireNonNull(moment), context.console());
+            return new OldState(liveHistory.read(revision), liveHistory, null);
         }
         ConnectionOptions options = context.connectionOptions(
                 Endpoint.parseAll(List.of(endpoints.split(",", -1))),
@@ -85,9 +86,10 @@ final class CopyOptions {
                 throw CtlException.badArguments(
                         "--from-endpoints and --endpoints lead to the same cluster; --from-endpoints must name a copy");
             }
-            long revision = moment == null ? latest : onCopy(() -> Moments.resolve(moment, copy, context.console()));
-            RangeHistory.Keys keys = history.keysAt(revision);
-            return new OldState(revision, () -> onCopy(keys::next), copy);
+            Snapshot snapshot = onCopy(() -> moment == null
+                    ? history.readCurrent()
+                    : history.read(history.resolve(option, moment, context.console())));
+            return new OldState(snapshot, history, copy);
         } catch (RuntimeException e) {
             copy.close();
             throw e;
@@ -106,7 +108,7 @@ final class CopyOptions {
     private <T extends @Nullable Object> T onCopy(Supplier<T> call) {
         try {
             return call.get();
-        } catch (StatusRuntimeException | CtlException e) {
+        } catch (StatusRuntimeException | NightjarException | CtlException e) {
             String reason = RpcErrors.isConnectTimeout(Status.fromThrowable(e))
                     ? "no connection; is a server running there, and do the --from-* TLS flags match it?"
                     : RpcErrors.message(e);

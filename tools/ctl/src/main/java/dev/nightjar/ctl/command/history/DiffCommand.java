@@ -4,13 +4,9 @@
  */
 package dev.nightjar.ctl.command.history;
 
-import com.google.protobuf.ByteString;
 import dev.nightjar.cli.Moment;
-import dev.nightjar.cli.text.Quoted;
-import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CtlCommand;
-import dev.nightjar.ctl.command.Moments;
 import dev.nightjar.ctl.connection.Connection;
 import dev.nightjar.ctl.connection.KeyRange;
 import dev.nightjar.ctl.print.OutputFormat;
@@ -18,27 +14,24 @@ import dev.nightjar.ctl.print.Printer;
 import dev.nightjar.proto.etcdserverpb.WatchResponse;
 import dev.nightjar.proto.mvccpb.Event;
 import dev.nightjar.proto.mvccpb.KeyValue;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Parameters;
 
 /** The {@code diff} command. */
 @Command(
         name = "diff",
         description = {
-            "Prints how the keys with a prefix differ between two revisions or times.",
+            "Prints how single keys, or the keys with a prefix, differ between two revisions or times.",
             "Each line starts with + for a created, - for a deleted, or ~ for a modified key."
         })
 public final class DiffCommand extends CtlCommand {
 
-    @Parameters(paramLabel = "PREFIX", arity = "0..*")
-    private List<String> arguments = List.of();
+    @Mixin
+    private final KeyArguments keys = new KeyArguments();
 
     @Option(
             names = "--from",
@@ -59,27 +52,27 @@ public final class DiffCommand extends CtlCommand {
 
     @Override
     protected void run(CommandContext context) {
-        String prefix = Arguments.single(arguments, "diff command needs one argument as prefix");
-        List<KeyRange> ranges = List.of(KeyRange.prefix(prefix));
+        List<KeyRange> ranges = keys.ranges();
         copy.validate("--from", from);
         if (to != null) {
             RangeHistory.requireRevision("--to", to);
         }
         Consumer<Difference> printer = printer(context);
         try (Connection connection = context.connect();
-                OldState old = copy.open(context, connection, ranges, from)) {
+                OldState old = copy.open(context, connection, ranges, "--from", from)) {
             RangeHistory history = new RangeHistory(connection, ranges);
-            long revision = to == null ? history.currentRevision() : Moments.resolve(to, connection, context.console());
-            RangeHistory.diff(old.keys(), history.keysAt(revision), printer);
+            try (Snapshot target =
+                    to == null ? history.readCurrent() : history.read(history.resolve("--to", to, context.console()))) {
+                keys.rejectMistakenPrefix(old, history, target);
+                RangeHistory.diff(old.snapshot().keys(), target.keys(), printer);
+            }
         }
     }
 
     private static Consumer<Difference> printer(CommandContext context) {
         if (context.format() == OutputFormat.SIMPLE) {
-            Function<ByteString, String> format =
-                    context.hex() ? bytes -> HexFormat.of().formatHex(bytes.toByteArray()) : Quoted::of;
             return difference -> {
-                context.console().out().print(difference.describe(format) + "\n");
+                context.console().out().print(difference.describe(context.hex()) + "\n");
                 context.output().flush();
             };
         }

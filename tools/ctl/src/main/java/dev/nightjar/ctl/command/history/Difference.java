@@ -7,6 +7,7 @@ package dev.nightjar.ctl.command.history;
 import com.google.protobuf.ByteString;
 import dev.nightjar.cli.text.Quoted;
 import dev.nightjar.proto.mvccpb.KeyValue;
+import java.util.HexFormat;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -29,8 +30,9 @@ record Difference(
         return sign() + Quoted.of(key);
     }
 
-    /** Returns one line with the key and its values. */
-    String describe(Function<ByteString, String> format) {
+    /** Returns one line with the key and its values, which are quoted or in hexadecimal. */
+    String describe(boolean hex) {
+        Function<ByteString, String> format = hex ? bytes -> HexFormat.of().formatHex(bytes.toByteArray()) : Quoted::of;
         return sign() + format.apply(key) + " " + describe(from, format) + (from != null && to != null ? " -> " : "")
                 + describe(to, format);
     }

@@ -11,7 +11,6 @@ import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
-import dev.nightjar.ctl.command.Moments;
 import dev.nightjar.ctl.connection.Connection;
 import dev.nightjar.ctl.connection.CtlException;
 import dev.nightjar.ctl.connection.ExitCode;
@@ -57,9 +56,11 @@ public final class ExportCommand extends CtlCommand {
         }
         try (Connection connection = context.connectPromptingOnStandardError()) {
             RangeHistory history = new RangeHistory(connection, List.of(KeyRange.prefix(prefix)));
-            long revision =
-                    moment == null ? history.currentRevision() : Moments.resolve(moment, connection, context.console());
-            export(context, prefix, history.keysAt(revision), revision);
+            try (Snapshot snapshot = moment == null
+                    ? history.readCurrent()
+                    : history.read(history.resolve("--rev", moment, context.console()))) {
+                export(context, prefix, snapshot.keys(), snapshot.revision());
+            }
         } catch (IOException e) {
             throw new CtlException(ExitCode.IO, "cannot write to standard output", e);
         }
@@ -68,11 +69,10 @@ public final class ExportCommand extends CtlCommand {
     private static void export(CommandContext context, String prefix, RangeHistory.Keys keys, long revision)
             throws IOException {
         Console console = context.console();
-        KeyValue key = keys.next(); // before the header, so that a revision that cannot be read prints nothing
         ExportWriter writer = new ExportWriter(console.out(), RawText.bytes(prefix));
         long exported = 0;
         long leased = 0;
-        for (; key != null; key = keys.next()) {
+        for (KeyValue key = keys.next(); key != null; key = keys.next()) {
             if (key.getLease() != 0) {
                 leased++;
                 continue;
@@ -81,6 +81,9 @@ public final class ExportCommand extends CtlCommand {
             if (++exported % KEYS_PER_FLUSH == 0) {
                 context.output().flush();
             }
+        }
+        if (leased > 0) {
+            writer.noteLeasedKeys();
         }
         context.output().flush(); // a file that has lost some bytes must not get its last line
         writer.end();

@@ -9,7 +9,6 @@ import dev.nightjar.cli.Moment;
 import dev.nightjar.cli.history.LogFilter;
 import dev.nightjar.cli.history.LogOptions;
 import dev.nightjar.cli.history.LogPrinter;
-import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
@@ -29,18 +28,17 @@ import java.util.function.Consumer;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Parameters;
 
 /** The {@code log} command, a Nightjar extension. */
 @Command(
         name = "log",
         description = {
-            "Lists who changed the keys with a prefix, and when, newest first.",
+            "Lists who changed a key, the keys with a prefix, or any key, and when, newest first.",
             "A TIME is RFC 3339, a local date or time such as 14:05, or an age such as 10m or 2d."
         })
 public final class LogCommand extends CtlCommand {
-    @Parameters(paramLabel = "[PREFIX]", arity = "0..*")
-    private List<String> arguments = List.of();
+    @Mixin
+    private final KeyArguments arguments = new KeyArguments();
 
     @Mixin
     private LogOptions selection = new LogOptions();
@@ -53,12 +51,8 @@ public final class LogCommand extends CtlCommand {
 
     @Override
     protected void run(CommandContext context) {
-        List<String> prefix = Arguments.require(arguments, 0, 1, "log command takes at most one argument as prefix");
-        KeyRange keys = KeyRange.prefix(prefix.isEmpty() ? "" : prefix.getFirst());
-        var range = dev.nightjar.proto.v1.KeyRange.newBuilder()
-                .setKey(keys.key())
-                .setRangeEnd(keys.end())
-                .build();
+        arguments.defaultToAllKeys();
+        KeyRange keys = arguments.ranges().getFirst();
         validate();
         Console console = context.console();
         LogFilter filter = selection.filter(console::notice);
@@ -66,12 +60,9 @@ public final class LogCommand extends CtlCommand {
         ConnectionOptions options = context.connectionOptions();
         LogReader.Start start;
         try (Connection connection = Connection.open(options)) {
-            start = list(new LogReader(connection, range, filter, console), printer);
+            start = list(new LogReader(connection, keys, filter, console), printer);
         }
         if (follow) {
-            if (selection.since().revision() > start.revision() + 1) {
-                throw CtlException.badArguments("--since is a future revision; the current one is " + start.revision());
-            }
             Subscription keysAndTimes =
                     Subscription.of(JavaClient.keyRange(keys)).withTimes();
             Subscription changes = selection.diff() ? keysAndTimes.withPrevious() : keysAndTimes.withKeysOnly();
@@ -83,6 +74,9 @@ public final class LogCommand extends CtlCommand {
     }
 
     private void validate() {
+        if (arguments.ranges().size() > 1) {
+            throw CtlException.badArguments("log command takes at most one key or prefix");
+        }
         selection.validate(CtlException::badArguments);
         if (follow && !selection.until().equals(Moment.UNSET)) {
             throw CtlException.badArguments("--follow and --until cannot be set at the same time");
@@ -99,14 +93,19 @@ public final class LogCommand extends CtlCommand {
     }
 
     private LogReader.Start list(LogReader reader, LogPrinter printer) {
+        reader.rejectFuture(selection.since(), selection.until());
         long revisions = selection.limit();
         boolean onlyNew =
                 follow && revisions == Long.MAX_VALUE && selection.since().equals(Moment.UNSET);
         reader.select(onlyNew ? new Moment(Long.MAX_VALUE, null) : selection.since(), selection.until());
         Consumer<List<LogEntry>> print = page -> {
             page.forEach(entry -> printer.fit(LogReader.toChange(entry)));
-            page.forEach(
-                    entry -> printer.add(LogReader.toChange(entry), selection.diff() ? reader.values(entry) : null));
+            if (selection.diff()) {
+                reader.withValues(
+                        page, (entry, values) -> printer.add(LogReader.toChange(entry), values), printer::flush);
+            } else {
+                page.forEach(entry -> printer.add(LogReader.toChange(entry), null));
+            }
             printer.flush();
         };
         LogReader.Start start;
@@ -123,6 +122,9 @@ public final class LogCommand extends CtlCommand {
         }
         printer.endRow();
         printer.flush();
+        if (!reader.hasSeenChanges()) {
+            arguments.rejectMistakenPrefix(reader::hasHistory);
+        }
         reader.reportCompaction();
         return start;
     }

@@ -4,28 +4,26 @@
  */
 package dev.nightjar.ctl.command.history;
 
-import com.google.protobuf.ByteString;
 import dev.nightjar.cli.Moment;
 import dev.nightjar.cli.history.KeyChange;
 import dev.nightjar.cli.history.LogFilter;
 import dev.nightjar.cli.history.ValueDiff;
-import dev.nightjar.clientcore.Errors;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.Moments;
 import dev.nightjar.ctl.connection.Connection;
 import dev.nightjar.ctl.connection.CtlException;
 import dev.nightjar.ctl.connection.ExitCode;
-import dev.nightjar.proto.etcdserverpb.RangeRequest;
-import dev.nightjar.proto.v1.Event;
+import dev.nightjar.ctl.connection.KeyRange;
 import dev.nightjar.proto.v1.FindRevisionResponse;
 import dev.nightjar.proto.v1.LogEntry;
 import dev.nightjar.proto.v1.LogRequest;
 import dev.nightjar.proto.v1.LogResponse;
+import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /** Reads the selected changes of a period with {@code History.Log}, newest first and a page at a time. Not thread-safe. */
 final class LogReader {
@@ -33,6 +31,8 @@ final class LogReader {
     private final LogFilter filter;
     private final Console console;
     private final LogRequest.Builder request = LogRequest.newBuilder();
+    private final LogValues values;
+    private boolean seenChanges;
     private long sinceMillis;
     private long untilMillis = Long.MAX_VALUE;
     private long periodStart;
@@ -41,13 +41,71 @@ final class LogReader {
     /** The current revision at the first page, and whether the user may see authors. */
     record Start(long revision, boolean authors) {}
 
-    LogReader(Connection connection, dev.nightjar.proto.v1.KeyRange range, LogFilter filter, Console console) {
+    LogReader(Connection connection, KeyRange range, LogFilter filter, Console console) {
         this.connection = connection;
         this.filter = filter;
         this.console = console;
-        request.setRange(range);
+        request.setRange(message(range));
+        values = new LogValues(connection, () -> head().getCompactRevision());
         // A page takes time in proportion to the store, so only this wait for a member has a deadline.
         var _ = connection.findRevision(0);
+    }
+
+    private static dev.nightjar.proto.v1.KeyRange message(KeyRange range) {
+        return dev.nightjar.proto.v1.KeyRange.newBuilder()
+                .setKey(range.key())
+                .setRangeEnd(range.end())
+                .build();
+    }
+
+    /** Returns a page without entries, for its revisions. */
+    private LogResponse head() {
+        return connection
+                .historyWithoutDeadline()
+                .log(LogRequest.newBuilder()
+                        .setRange(request.getRange())
+                        .setMinRevision(Long.MAX_VALUE)
+                        .build());
+    }
+
+    /** Rejects revisions that do not exist. A period may start at the next one, as for a script that polls. */
+    void rejectFuture(Moment since, Moment until) {
+        if (since.revision() == 0 && until.revision() == 0) {
+            return;
+        }
+        long current = head().getRevision();
+        if (since.revision() > current + 1) {
+            throw CtlException.badArguments(since.describeFuture("--since", current));
+        }
+        if (until.revision() > current) {
+            throw CtlException.badArguments(until.describeFuture("--until", current));
+        }
+    }
+
+    /** Returns whether the server has listed any change, before the filters. */
+    boolean hasSeenChanges() {
+        return seenChanges;
+    }
+
+    /** Returns whether any change of a range is known. It is false if the user may not read the range. */
+    boolean hasHistory(KeyRange range) {
+        try {
+            LogResponse page;
+            do {
+                page = connection
+                        .historyWithoutDeadline()
+                        .log(LogRequest.newBuilder()
+                                .setRange(message(range))
+                                .setLimit(1)
+                                .build());
+            } while (page.getEntriesCount() == 0 && page.getMore());
+            return page.getEntriesCount() > 0;
+        } catch (StatusRuntimeException e) {
+            if (e.getStatus().getCode() != Status.Code.PERMISSION_DENIED) {
+                throw e;
+            }
+            return false;
+        }
     }
 
     /** Limits the period. The server narrows it where it can; older changes are compared with the times here. */
@@ -80,6 +138,7 @@ final class LogReader {
                 onAuthorsHidden();
             }
             compactRevision = page.getCompactRevision();
+            seenChanges |= page.getEntriesCount() > 0;
             boolean more = page.getMore();
             List<LogEntry> selected = new ArrayList<>();
             for (LogEntry entry : page.getEntriesList()) {
@@ -124,36 +183,19 @@ final class LogReader {
     void reportCompaction() {
         if (periodStart < compactRevision) {
             console.notice("Note: the history before revision " + compactRevision
-                    + " has been compacted. Only the last put of each key that existed then remains.");
+                    + " has been compacted. Only the last put of each key that existed then remains.\n"
+                    + Moments.COMPACTION_HINT);
         }
     }
 
-    /** Reads the values before and after a change. */
-    ValueDiff values(LogEntry entry) {
-        long revision = entry.getRevision();
-        return new ValueDiff(
-                entry.getVersion() == 1 ? ByteString.EMPTY : value(entry.getKey(), revision - 1, revision),
-                // A put that has outlived a compaction is the key's value at the compacted revision.
-                entry.getType() == Event.Type.DELETE
-                        ? ByteString.EMPTY
-                        : value(entry.getKey(), Math.max(revision, compactRevision), revision));
-    }
-
-    private @Nullable ByteString value(ByteString key, long revision, long maxModRevision) {
-        try {
-            var response = connection
-                    .kv()
-                    .range(RangeRequest.newBuilder()
-                            .setKey(key)
-                            .setRevision(revision)
-                            .setMaxModRevision(maxModRevision)
-                            .build());
-            return response.getKvsCount() == 0 ? null : response.getKvs(0).getValue();
-        } catch (StatusRuntimeException e) {
-            if (Errors.COMPACTED.equals(e.getStatus().getDescription())) {
-                return null;
+    /** Passes on each change with its values, and runs {@code afterBatch} before it waits for more of them. */
+    void withValues(List<LogEntry> entries, BiConsumer<LogEntry, ValueDiff> action, Runnable afterBatch) {
+        values.noteCompaction(compactRevision);
+        for (int index = 0; index < entries.size(); ) {
+            for (ValueDiff diff : values.readFirst(entries.subList(index, entries.size()))) {
+                action.accept(entries.get(index++), diff);
             }
-            throw e;
+            afterBatch.run();
         }
     }
 }

@@ -8,15 +8,21 @@ import dev.nightjar.ctl.connection.Connection;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state that {@code diff} starts from and {@code revert} returns to. Its keys can be read once.
+ * The state that {@code diff} starts from and {@code revert} returns to.
  *
- * @param copy the connection to the copy that {@code revision} refers to; null if it refers to the live cluster
+ * @param history the source of the snapshot
+ * @param copy the connection to the copy that has this state; null if the live cluster has it
  */
 record OldState(
-        long revision, RangeHistory.Keys keys, @Nullable Connection copy) implements AutoCloseable {
+        Snapshot snapshot, RangeHistory history, @Nullable Connection copy) implements AutoCloseable {
+
+    long revision() {
+        return snapshot.revision();
+    }
 
     @Override
     public void close() {
+        snapshot.close();
         if (copy != null) {
             copy.close();
         }

@@ -5,34 +5,31 @@
 package dev.nightjar.ctl.command.history;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.CompactedException;
-import dev.nightjar.NightjarException;
-import dev.nightjar.Op;
 import dev.nightjar.cli.Moment;
 import dev.nightjar.clientcore.Errors;
+import dev.nightjar.ctl.command.Console;
+import dev.nightjar.ctl.command.Moments;
 import dev.nightjar.ctl.connection.Connection;
 import dev.nightjar.ctl.connection.CtlException;
 import dev.nightjar.ctl.connection.ExitCode;
-import dev.nightjar.ctl.connection.JavaClient;
 import dev.nightjar.ctl.connection.KeyRange;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import dev.nightjar.proto.mvccpb.KeyValue;
+import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
-import java.util.ArrayDeque;
-import java.util.Collections;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Objects;
-import java.util.Queue;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Compares revisions of the keys in some ranges, in constant memory. All reads stay within the ranges, so permissions for
- * them suffice. Thread-safe.
+ * Compares revisions of the keys in some ranges, in constant memory. Permissions for the ranges
+ * suffice. Thread-safe.
  */
 final class RangeHistory {
+    private static final int MAX_ATTEMPTS = 3;
+
     private final Connection connection;
     private final List<KeyRange> ranges;
 
@@ -55,45 +52,75 @@ final class RangeHistory {
 
     /** The keys at one revision, in key order. Not thread-safe. */
     interface Keys {
-        /**
-         * Returns null at the end.
-         *
-         * @throws CtlException if the revision has been compacted, also midway
-         */
+        /** Returns null at the end. */
         @Nullable
         KeyValue next();
     }
 
-    Keys keysAt(long revision) {
-        Queue<KeyRange> unread = new ArrayDeque<>(ranges);
-        return new Keys() {
-            private Iterator<dev.nightjar.KeyValue> entries = Collections.emptyIterator();
-
-            @Override
-            public @Nullable KeyValue next() {
-                if (unread.size() == ranges.size()) {
-                    var _ = isCompacted(revision); // a stub tells a missing connection from a slow server
-                }
-                try {
-                    while (!entries.hasNext() && !unread.isEmpty()) {
-                        Op.Range read = Op.range(JavaClient.keyRange(unread.remove()));
-                        entries = connection
-                                .store()
-                                .scan(read.withRevision(revision))
-                                .iterator();
-                    }
-                    return entries.hasNext() ? JavaClient.message(entries.next()) : null;
-                } catch (CompactedException e) {
-                    throw new CtlException(
-                            ExitCode.ERROR,
-                            "revision %d has been compacted; the oldest available revision is %d"
-                                    .formatted(revision, oldestRevisionAfter(revision)),
-                            e);
-                } catch (NightjarException e) {
-                    throw JavaClient.failure(e);
-                }
+    /**
+     * Returns the revision of a moment.
+     *
+     * @throws CtlException if there is none, or not yet
+     */
+    long resolve(String option, Moment moment, Console console) {
+        if (moment.time() == null) {
+            long current = currentRevision();
+            if (moment.revision() > current) {
+                throw new CtlException(ExitCode.ERROR, moment.describeFuture(option, current));
             }
-        };
+        }
+        return Moments.resolve(moment, connection, console);
+    }
+
+    /** Reads the keys at a revision that is current at some time during the call. */
+    Snapshot readCurrent() {
+        for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+            Snapshot snapshot = new SnapshotReader(connection, ranges).read(0);
+            if (snapshot != null) {
+                return snapshot;
+            }
+        }
+        throw new CtlException(
+                ExitCode.ERROR,
+                "the keys change, and their history is compacted, faster than they can be read; use a longer prefix,"
+                        + " or a longer --auto-compaction-retention on the server");
+    }
+
+    /** @throws CtlException if the revision has been compacted */
+    Snapshot read(long revision) {
+        Snapshot snapshot = readUnlessCompacted(revision);
+        if (snapshot == null) {
+            throw new CtlException(
+                    ExitCode.ERROR,
+                    "revision %d has been compacted; the oldest available revision is %d"
+                                    .formatted(revision, oldestRevisionAfter(revision))
+                            + "\n" + Moments.COMPACTION_HINT);
+        }
+        return snapshot;
+    }
+
+    @Nullable
+    Snapshot readUnlessCompacted(long revision) {
+        try {
+            return new SnapshotReader(connection, ranges).read(revision);
+        } catch (StatusRuntimeException e) {
+            if (!Errors.COMPACTED.equals(e.getStatus().getDescription())) {
+                throw e;
+            }
+            return null;
+        }
+    }
+
+    /** Returns whether another range has keys at a revision. It is false if the user may not read the range. */
+    boolean hasKeys(KeyRange range, long revision) {
+        try {
+            return count(range, revision).getCount() > 0;
+        } catch (StatusRuntimeException e) {
+            if (e.getStatus().getCode() != Status.Code.PERMISSION_DENIED) {
+                throw e;
+            }
+            return false;
+        }
     }
 
     /** Passes on the differences in key order. It ignores revisions, because the sides may be from different clusters. */
@@ -149,10 +176,15 @@ final class RangeHistory {
     }
 
     private RangeResponse probe(long revision) {
+        return count(new KeyRange(ranges.getFirst().key(), ByteString.EMPTY), revision);
+    }
+
+    private RangeResponse count(KeyRange range, long revision) {
         return connection
                 .kv()
                 .range(RangeRequest.newBuilder()
-                        .setKey(ranges.getFirst().key())
+                        .setKey(range.key())
+                        .setRangeEnd(range.end())
                         .setRevision(revision)
                         .setCountOnly(true)
                         .build());

@@ -6,9 +6,7 @@ package dev.nightjar.ctl.command.history;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.cli.Moment;
-import dev.nightjar.cli.text.Quoted;
 import dev.nightjar.cli.text.RawText;
-import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Confirmation;
 import dev.nightjar.ctl.command.CtlCommand;
@@ -20,19 +18,17 @@ import dev.nightjar.ctl.print.OutputFormat;
 import dev.nightjar.proto.mvccpb.KeyValue;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.util.Comparator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Parameters;
 
 /** The {@code revert} command. */
 @Command(
         name = "revert",
         description = {
-            "Returns the keys with a prefix to their state at an earlier revision or time.",
+            "Returns single keys, or the keys with a prefix, to their state at an earlier revision or time.",
             "Prints a plan, asks for confirmation, and writes the old state as new revisions.",
             "Keys that have or had a lease, such as locks and registrations, are left as they are."
         })
@@ -40,8 +36,8 @@ public final class RevertCommand extends CtlCommand {
 
     private static final int MAX_LISTED_KEYS = 20;
 
-    @Parameters(paramLabel = "PREFIX", arity = "0..*")
-    private List<String> arguments = List.of();
+    @Mixin
+    private final KeyArguments keys = new KeyArguments();
 
     @Option(
             names = "--to",
@@ -50,9 +46,6 @@ public final class RevertCommand extends CtlCommand {
                     + " --from-endpoints; with that flag, it refers to the copy's history and defaults to"
                     + " the copy's latest state.")
     private @Nullable Moment to;
-
-    @Option(names = "--keys", description = "Treat the arguments as individual keys instead of a prefix.")
-    private boolean keys;
 
     @Mixin
     private final Confirmation confirmation = new Confirmation();
@@ -65,8 +58,7 @@ public final class RevertCommand extends CtlCommand {
 
     @Option(
             names = "--overwrite",
-            description = "Also revert keys that change after the plan is made, unless they get a lease, and"
-                    + " values too large for a conditional write.")
+            description = "Also revert keys that change after the plan is made, unless they get a lease.")
     private boolean overwrite;
 
     @Mixin
@@ -79,13 +71,13 @@ public final class RevertCommand extends CtlCommand {
 
     @Override
     protected void run(CommandContext context) {
-        String prefix = keys ? null : Arguments.single(arguments, "revert command needs one argument as prefix");
-        List<KeyRange> ranges = prefix == null ? singleKeys() : List.of(KeyRange.prefix(prefix));
+        String prefix = keys.prefix();
+        List<KeyRange> ranges = keys.ranges();
         copy.validate("--to", to);
         WriteLimits limits = limitFlags.limits(context);
         for (String exclusion : excluded) {
             if (prefix == null) {
-                throw CtlException.badArguments("--exclude needs a prefix, and cannot be used with --keys");
+                throw CtlException.badArguments("--exclude needs a prefix, and cannot be used with single keys");
             }
             if (!exclusion.startsWith(prefix)) {
                 throw CtlException.badArguments("--exclude=" + exclusion + " does not start with the prefix " + prefix);
@@ -94,24 +86,25 @@ public final class RevertCommand extends CtlCommand {
         if (context.format() != OutputFormat.SIMPLE) {
             throw new CtlException(ExitCode.UNSUPPORTED, "revert supports only the simple output format");
         }
-        // Single keys are all listed, because diff cannot show them.
-        var options = new WritePlan.Options(limits, keys ? Long.MAX_VALUE : MAX_LISTED_KEYS, overwrite);
+        var options = new WritePlan.Options(limits, prefix == null ? Long.MAX_VALUE : MAX_LISTED_KEYS, overwrite);
         try (Connection connection = context.connect();
-                OldState old = copy.open(context, connection, ranges, to)) {
+                OldState old = copy.open(context, connection, ranges, "--to", to)) {
             RangeHistory history = new RangeHistory(connection, ranges);
-            long base = history.currentRevision();
             boolean fromCopy = old.copy() != null;
-            try (WritePlan plan = new WritePlan(
-                    connection,
-                    base,
-                    options,
-                    wording(base, fromCopy),
-                    context.console().out())) {
+            try (Snapshot current = history.readCurrent();
+                    WritePlan plan = new WritePlan(
+                            connection,
+                            current.revision(),
+                            options,
+                            wording(current.revision(), fromCopy, prefix == null),
+                            context.console().out())) {
+                keys.rejectMistakenPrefix(old, history, current);
+                long base = current.revision();
                 List<ByteString> exclusions =
                         excluded.stream().map(RawText::bytes).toList();
-                RangeHistory.diff(history.keysAt(base), old.keys(), difference -> {
+                RangeHistory.diff(current.keys(), old.snapshot().keys(), difference -> {
                     if (exclusions.stream().noneMatch(difference.key()::startsWith)) {
-                        add(plan, difference);
+                        add(plan, difference, prefix == null);
                     }
                 });
                 if (prefix != null && plan.isAbridged()) {
@@ -135,10 +128,10 @@ public final class RevertCommand extends CtlCommand {
      * revived one blocks its waiters. Such keys come and go, so leaving one is an error only if the user has named it, or
      * if it is permanent on the other side.
      */
-    private void add(WritePlan plan, Difference difference) {
+    private void add(WritePlan plan, Difference difference, boolean named) {
         if (difference.fromLease() == 0 && difference.toLease() == 0) {
             plan.add(difference);
-        } else if (keys || isPermanent(difference.from()) || isPermanent(difference.to())) {
+        } else if (named || isPermanent(difference.from()) || isPermanent(difference.to())) {
             plan.skip(difference.key(), difference.fromLease() != 0 ? "it has a lease" : "it had a lease");
         } else {
             keptLeased++;
@@ -150,7 +143,7 @@ public final class RevertCommand extends CtlCommand {
     }
 
     private static void printDiffCommand(WritePlan plan, String prefix, long base, OldState old) {
-        String diff = "diff " + Quoted.of(RawText.bytes(prefix));
+        String diff = "diff " + KeyArguments.describe(RawText.bytes(prefix));
         if (old.copy() != null) {
             plan.print(
                     "... to list all keys, run %s with the same --from-* flags and --from %d (it shows + and - swapped)",
@@ -160,26 +153,12 @@ public final class RevertCommand extends CtlCommand {
         }
     }
 
-    private WritePlan.Wording wording(long base, boolean fromCopy) {
+    private static WritePlan.Wording wording(long base, boolean fromCopy, boolean named) {
         return new WritePlan.Wording(
                 "reverted",
                 "to revision " + base + (fromCopy ? " without the --from-* flags" : ""),
-                overwrite
-                        ? "its value exceeds the server's request limit"
-                        : "its value is too large for a conditional write, and needs --overwrite",
-                "some keys were not reverted; see " + (keys ? "--overwrite" : "--overwrite and --exclude"),
+                "some keys were not reverted; see " + (named ? "--overwrite" : "--overwrite and --exclude"),
                 "keys with a lease cannot be reverted",
-                keys ? "without those keys" : "with --exclude for those keys");
-    }
-
-    private List<KeyRange> singleKeys() {
-        if (arguments.isEmpty() || arguments.contains("")) {
-            throw CtlException.badArguments("revert --keys needs one or more keys, none of them empty");
-        }
-        return arguments.stream()
-                .map(KeyRange::single)
-                .distinct()
-                .sorted(Comparator.comparing(KeyRange::key, ByteString.unsignedLexicographicalComparator()))
-                .toList();
+                named ? "without those keys" : "with --exclude for those keys");
     }
 }

@@ -39,11 +39,14 @@ final class SortedEntries implements Closeable {
             Comparator.comparing(Entry::key, ByteString.unsignedLexicographicalComparator());
 
     private final int maxChunkBytes;
+    private final String unit;
     private final List<Entry> chunk = new ArrayList<>();
     private final List<Run> runs = new ArrayList<>();
     private long chunkBytes;
 
-    SortedEntries(int maxChunkBytes) {
+    /** @param unit what the position of an entry counts, for the error about a duplicate */
+    SortedEntries(int maxChunkBytes, String unit) {
+        this.unit = unit;
         this.maxChunkBytes = maxChunkBytes;
     }
 
@@ -120,7 +123,7 @@ final class SortedEntries implements Closeable {
     }
 
     /** A file of entries in key order. It is first written, and then read once. */
-    private static final class Run implements Closeable {
+    private final class Run implements Closeable {
         private final SeekableByteChannel file;
         private final DataOutputStream out;
         private @Nullable DataInputStream in;
@@ -142,7 +145,7 @@ final class SortedEntries implements Closeable {
 
         void append(Entry entry) throws IOException {
             if (last != null && last.key().equals(entry.key())) {
-                throw ExportFormatException.duplicateKey(entry.line(), last.line());
+                throw ExportFormatException.duplicateKey(unit, entry.line(), last.line());
             }
             for (ByteString bytes : List.of(entry.key(), entry.value())) {
                 out.writeInt(bytes.size());

@@ -14,7 +14,7 @@ import java.io.IOException;
 import java.nio.channels.SeekableByteChannel;
 import java.nio.file.Files;
 
-/** Holds the keys of a plan, which can exceed the heap. */
+/** Holds keys and values, which can exceed the heap. */
 final class TemporaryFiles {
     private TemporaryFiles() {}
 
@@ -24,6 +24,6 @@ final class TemporaryFiles {
     }
 
     static CtlException failure(Exception cause) {
-        return new CtlException(ExitCode.IO, "cannot keep the plan in a temporary file: " + cause.getMessage(), cause);
+        return new CtlException(ExitCode.IO, "cannot keep the keys in a temporary file: " + cause.getMessage(), cause);
     }
 }

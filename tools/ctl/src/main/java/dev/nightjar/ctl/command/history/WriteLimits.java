@@ -16,6 +16,15 @@ record WriteLimits(int maxOperations, int maxRequestBytes) {
     /** The server counts its own header, which holds the user's name, against the request limit. */
     private static final int HEADER_BYTES = 512;
 
+    /** The header of a request without a user is at least this large. */
+    private static final int MIN_HEADER_BYTES = 13;
+
+    /** Returns false if the server certainly rejects a request of this size. */
+    boolean mayAllow(long bytes) {
+        return bytes + MIN_HEADER_BYTES <= maxRequestBytes;
+    }
+
+    /** Returns true if the server certainly accepts a transaction of this size. */
     boolean allows(int operations, long bytes) {
         return operations <= maxOperations && bytes + HEADER_BYTES <= maxRequestBytes;
     }

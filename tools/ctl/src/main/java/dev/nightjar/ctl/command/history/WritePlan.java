@@ -13,7 +13,9 @@ import dev.nightjar.ctl.connection.ExitCode;
 import dev.nightjar.ctl.connection.RpcErrors;
 import dev.nightjar.proto.etcdserverpb.Compare;
 import dev.nightjar.proto.etcdserverpb.DeleteRangeRequest;
+import dev.nightjar.proto.etcdserverpb.DeleteRangeResponse;
 import dev.nightjar.proto.etcdserverpb.PutRequest;
+import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.RequestOp;
 import dev.nightjar.proto.etcdserverpb.TxnRequest;
 import dev.nightjar.proto.etcdserverpb.TxnResponse;
@@ -40,6 +42,9 @@ import java.util.stream.IntStream;
  * the heap, and the target may be compacted before they are sent.
  *
  * <p>No planned key has a lease, and a key that gets one meanwhile is left even with {@code overwrite}.
+ *
+ * <p>The largest keys and values fit only into a request without a condition. Their condition is checked just before the
+ * write, and afterwards against the revision that preceded it, so that a lost update is reported.
  */
 final class WritePlan implements Closeable {
     /**
@@ -53,18 +58,11 @@ final class WritePlan implements Closeable {
      *
      * @param done what happens to a key, such as "reverted"
      * @param undoTarget completes "revert ...", such as "to revision 7"
-     * @param tooLarge why a single write that the server finds too large is left
      * @param leftError the error if keys were left while the plan was applied
      * @param skippedError the error if keys were {@linkplain #skip skipped}
      * @param skippedRetry how or when to run the command again in that case
      */
-    record Wording(
-            String done,
-            String undoTarget,
-            String tooLarge,
-            String leftError,
-            String skippedError,
-            String skippedRetry) {}
+    record Wording(String done, String undoTarget, String leftError, String skippedError, String skippedRetry) {}
 
     private final Connection connection;
     private final long base;
@@ -78,6 +76,7 @@ final class WritePlan implements Closeable {
     private long puts;
     private long deletes;
     private long skipped;
+    private long nearLimit;
     private long transactions;
     private long written;
     private long revision;
@@ -90,11 +89,6 @@ final class WritePlan implements Closeable {
         this.wording = wording;
         this.out = out;
         this.plan = TemporaryFiles.open();
-    }
-
-    /** Returns whether the server accepts a transaction with only this write. */
-    boolean fits(Difference difference) {
-        return options.limits().allows(1, guardedWrite(difference).getSerializedSize());
     }
 
     /** Notes a key that differs from the target, but cannot be written. The command will fail after its other writes. */
@@ -122,6 +116,9 @@ final class WritePlan implements Closeable {
         TxnRequest write = guardedWrite(difference);
         if (!options.limits().allows(batch.getSuccessCount() + 1, batchBytes + write.getSerializedSize())) {
             endBatch();
+        }
+        if (!options.limits().allows(1, write.getSerializedSize())) {
+            nearLimit++;
         }
         batch.mergeFrom(write);
         batchBytes += write.getSerializedSize();
@@ -154,6 +151,11 @@ final class WritePlan implements Closeable {
             print("Nothing to write.");
             requireComplete();
             return;
+        }
+        if (nearLimit > 0) {
+            print(
+                    "Keys near the request limit, for which a simultaneous change may be detected only after the write: %d.",
+                    nearLimit);
         }
         print("%s: %d to put, %d to delete.", direction, puts, deletes);
         if (transactions == 1) {
@@ -246,7 +248,7 @@ final class WritePlan implements Closeable {
             }
         } catch (StatusRuntimeException e) {
             if (remaining.size() == 1 && RpcErrors.isTooLarge(e.getStatus())) {
-                leave(remaining.getFirst().key(), wording.tooLarge());
+                leave(remaining.getFirst().key(), "it exceeds the server's request limit");
             } else if (e.getStatus().getCode() != Status.Code.PERMISSION_DENIED) {
                 throw e;
             } else if (remaining.size() == 1) {
@@ -270,23 +272,59 @@ final class WritePlan implements Closeable {
             }
             revision = response.getHeader().getRevision();
         } catch (StatusRuntimeException e) {
-            Write first = writes.getFirst();
-            boolean isSinglePut = writes.size() == 1 && first.operation().hasRequestPut();
-            if (!options.overwrite() || !isSinglePut || !RpcErrors.isTooLarge(e.getStatus())) {
+            if (writes.size() > 1 || !RpcErrors.isTooLarge(e.getStatus())) {
                 throw e;
             }
-            // The largest values fit only into a plain put, so their guard takes a request of its own.
-            if (!holds(first.guard())) {
+            if (!holds(writes.getFirst().guard())) {
                 return false;
             }
-            revision = connection
-                    .kv()
-                    .put(first.operation().getRequestPut())
-                    .getHeader()
-                    .getRevision();
+            commitUnguarded(writes.getFirst());
         }
         written += writes.size();
         return true;
+    }
+
+    /** @throws CtlException if the guard did not hold when the write was applied, or if that cannot be found out */
+    private void commitUnguarded(Write write) {
+        if (write.operation().hasRequestPut()) {
+            revision = connection
+                    .kv()
+                    .put(write.operation().getRequestPut())
+                    .getHeader()
+                    .getRevision();
+        } else {
+            DeleteRangeResponse response =
+                    connection.kv().deleteRange(write.operation().getRequestDeleteRange());
+            revision = response.getHeader().getRevision();
+            if (response.getDeleted() == 0) {
+                return;
+            }
+        }
+        String subject = "the write of " + Quoted.of(write.key()) + " at revision " + revision;
+        String reason;
+        try {
+            KeyValue replaced = connection
+                    .kv()
+                    .range(RangeRequest.newBuilder()
+                            .setKey(write.key())
+                            .setRevision(revision - 1)
+                            .build())
+                    .getKvsList()
+                    .stream()
+                    .findFirst()
+                    .orElse(KeyValue.getDefaultInstance());
+            if (options.overwrite()
+                    ? replaced.getLease() == 0
+                    : replaced.getModRevision() == write.guard().getModRevision()) {
+                return;
+            }
+            reason = " has overwritten a concurrent change; to get that back, revert the key to revision "
+                    + (revision - 1);
+        } catch (StatusRuntimeException e) {
+            reason = " may have overwritten a concurrent change, which could not be checked: " + RpcErrors.message(e);
+        }
+        written++;
+        throw new CtlException(ExitCode.ERROR, incomplete(subject + reason, "for a new plan", true));
     }
 
     private boolean holds(Compare guard) {

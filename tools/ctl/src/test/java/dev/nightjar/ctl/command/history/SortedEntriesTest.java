@@ -51,7 +51,7 @@ class SortedEntriesTest {
     }
 
     private static List<Entry> sort(List<Entry> input, int chunkBytes) throws IOException {
-        try (SortedEntries entries = new SortedEntries(chunkBytes)) {
+        try (SortedEntries entries = new SortedEntries(chunkBytes, "line")) {
             input.forEach(entries::add);
             entries.finish();
             List<Entry> sorted = new ArrayList<>();
