@@ -178,6 +178,7 @@ record Route(
         methods.put("/nightjar/v1/admin/replica/add", AdminGrpc.getAddReplicaMethod());
         methods.put("/nightjar/v1/admin/usage", AdminGrpc.getDescribeUsageMethod());
         methods.put("/nightjar/v1/admin/version", AdminGrpc.getDescribeVersionMethod());
+        methods.put("/nightjar/v1/admin/health", AdminGrpc.getDescribeHealthMethod());
         methods.put("/nightjar/v1/admin/standby/describe", AdminGrpc.getDescribeStandbyMethod());
         methods.put("/nightjar/v1/admin/standby/verify", AdminGrpc.getVerifyStandbyMethod());
         methods.put("/nightjar/v1/admin/standby/promote", AdminGrpc.getPromoteStandbyMethod());

@@ -127,6 +127,9 @@ public final class NodeMaintenance {
         repeat(ticker, TICK_MILLIS, () -> storeMaintenance.onIndexUsage(stateLimit.usage(Resource.OFF_HEAP)));
         repeat(ticker, TICK_MILLIS, () -> quota.checkReaders(state.retentionLimiter));
 
+        var alarmLog = new AlarmLog();
+        repeat(ticker, TICK_MILLIS, () -> alarmLog.update(replication.diagnosis.alarms()));
+
         AutoDisarm.serveHeadroom(replication.queries, quota);
         if (settings.autoDisarm()) {
             var autoDisarm = new AutoDisarm(

@@ -125,6 +125,7 @@ public final class NodeMembership {
                 .setDbSize(state.store.sizeBytes())
                 .setDbSizeQuota(settings.reportedQuotaBytes())
                 .setNightjarVersion(settings.nightjarVersion())
+                .addAllProblems(replication.diagnosis.ownProblems())
                 .build();
     }
 }

@@ -53,6 +53,7 @@ public final class NodeReplication {
     public final LeaseProposer leaseProposer;
     public final LeaseRouter leaseRouter;
     public final CommitMonitor commits;
+    public final Diagnosis diagnosis;
 
     final Proposer.Timeouts timeouts;
     final Watchdog watchdog;
@@ -101,6 +102,8 @@ public final class NodeReplication {
         var memberLimits = new MemberLimits(
                 self, consensus.membership(), settings.pool(), settings.budget().limitsIndex(), queries);
         stateLimit = new StateLimit(store, state.registries, settings.pool(), memberLimits);
+        diagnosis = new Diagnosis(
+                self, state.registries, () -> state.events.leader() != null, watchdog, state.diskReserve, stateLimit);
         quota = new StoreQuota(
                 files,
                 state.storeMaintenance::isMerging,

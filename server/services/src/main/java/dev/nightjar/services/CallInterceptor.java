@@ -38,6 +38,7 @@ public final class CallInterceptor {
             "etcdserverpb.Maintenance/Snapshot",
             "nightjar.v1.Admin/ListWatchers",
             "nightjar.v1.Admin/DescribeCluster",
+            "nightjar.v1.Admin/DescribeHealth",
             "nightjar.v1.Admin/DescribeStandby",
             "nightjar.v1.Admin/DescribeUsage",
             "nightjar.v1.Admin/DescribeVersion",

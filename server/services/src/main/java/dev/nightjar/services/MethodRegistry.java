@@ -91,9 +91,18 @@ public final class MethodRegistry {
     /** Adds a second handler to a registered unary method, for the calls that carry the given header. */
     public <M extends Message> void unaryIfHeader(
             MethodDescriptor<M, ?> method, AccessPolicy policy, String header, BiConsumer<UnaryCall, M> handler) {
+        describedIfHeader(method, policy, header, (call, request) -> Request.of(() -> handler.accept(call, request)));
+    }
+
+    /** Like {@link #unaryIfHeader}, for a handler as in {@link #described}. */
+    public <M extends Message> void describedIfHeader(
+            MethodDescriptor<M, ?> method,
+            AccessPolicy policy,
+            String header,
+            BiFunction<UnaryCall, M, Request> handler) {
         String name = method.getFullMethodName();
         RawHandler plain = Objects.requireNonNull(handlers.get(name));
-        unary(method, policy, handler);
+        described(method, policy, handler);
         RawHandler flagged = Objects.requireNonNull(handlers.get(name));
         handlers.put(name, (call, headers) -> (headers.contains(header) ? flagged : plain).start(call, headers));
     }

@@ -23,6 +23,7 @@ public final class StandbyInterceptor {
             "etcdserverpb.Cluster/MemberList",
             "etcdserverpb.Maintenance/Status",
             "nightjar.v1.Admin/DescribeCluster",
+            "nightjar.v1.Admin/DescribeHealth",
             "nightjar.v1.Admin/DescribeStandby",
             "nightjar.v1.Admin/DescribeVersion");
 

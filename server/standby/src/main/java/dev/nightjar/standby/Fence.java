@@ -17,7 +17,6 @@ import dev.nightjar.proto.internal.StandbyState;
 import dev.nightjar.proto.v1.StandbyStatus.State;
 import dev.nightjar.state.ApiError;
 import java.util.List;
-import java.util.random.RandomGenerator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -33,11 +32,6 @@ final class Fence {
     private static final Pattern ALARM = Pattern.compile("(?:memberID:\\s*(\\d{1,20})\\s+)?alarm:\\s*CORRUPT");
 
     private Fence() {}
-
-    /** Returns an ID that no member or lease is likely to have. */
-    static long randomId(RandomGenerator random) {
-        return random.nextLong(1L << 61, 1L << 62);
-    }
 
     /** Adds the ID of the next fence to a state. The ID is {@code firstId} if the state has no fence yet. */
     static StandbyState.Builder allocate(StandbyState.Builder state, long firstId) {

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.standby;
 
+import dev.nightjar.base.FenceIds;
 import dev.nightjar.base.ThreadTracker;
 import dev.nightjar.clientcore.RpcException;
 import dev.nightjar.proto.internal.StandbyState;
@@ -238,7 +239,7 @@ public final class Standby implements AutoCloseable {
         try (var runner = new OperationRunner(config, cluster, log, snapshots, progress, events::add)) {
             LocalState local = localState(startNanos, runner);
             var policy = new StandbyPolicy(
-                    config == null ? "" : config.source(), Fence.randomId(ThreadLocalRandom.current()), local);
+                    config == null ? "" : config.source(), FenceIds.random(ThreadLocalRandom.current()), local);
             PendingRequest submitted = null;
             while (local.logged().getStatus().getState() != State.DETACHED || local.heldLeases() > 0) {
                 PendingRequest waiting = pending.get();

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.standby;
 
+import dev.nightjar.base.FenceIds;
 import dev.nightjar.proto.internal.StandbyState;
 import dev.nightjar.proto.v1.SourceAddress;
 import dev.nightjar.proto.v1.SourceAddress.Outcome;
@@ -398,7 +399,7 @@ final class StandbySimulation {
         private boolean drained;
 
         Leader() {
-            policy = new StandbyPolicy(endpoints, Fence.randomId(random), local());
+            policy = new StandbyPolicy(endpoints, FenceIds.random(random), local());
         }
 
         private LocalState local() {

@@ -156,7 +156,9 @@ final class ScriptedServer implements AutoCloseable {
 
     private synchronized List<String> response(String request) {
         boolean versionScripted = String.valueOf(responses.peek()).contains("nightjar_version");
+        boolean healthScripted = String.valueOf(responses.peek()).contains("problems {");
         if ((responses.isEmpty() && request.startsWith("Admin/DescribeCluster"))
+                || (!healthScripted && request.startsWith("Admin/DescribeHealth"))
                 || (!versionScripted && request.startsWith("Admin/DescribeVersion"))) {
             return List.of("<! UNIMPLEMENTED unknown service"); // not recorded, so that a script also fits etcdctl
         }

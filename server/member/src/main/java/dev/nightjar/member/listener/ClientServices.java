@@ -37,6 +37,7 @@ import dev.nightjar.services.RequestPipeline;
 import dev.nightjar.services.RequestSizeLimit;
 import dev.nightjar.services.StandbyInterceptor;
 import dev.nightjar.services.admin.ClusterServer;
+import dev.nightjar.services.admin.DiagnosisServer;
 import dev.nightjar.services.admin.HealthService;
 import dev.nightjar.services.admin.HistoryServer;
 import dev.nightjar.services.admin.MaintenanceServer;
@@ -190,6 +191,7 @@ public final class ClientServices {
                         observer))
                 .add(new WatcherListServer(memberId, node.state.watchShards::stats, node.threads.scrapes))
                 .add(new UsageServer(memberId, node.state.store, node.pool, quotaBytes, reads.executor(), maxDelay))
+                .add(new DiagnosisServer(memberId, node.replication.diagnosis))
                 .add(new HistoryServer(reads, maxDelay))
                 .add(new KeysServer(reads, raft))
                 .add(new StandbyServer(standby))

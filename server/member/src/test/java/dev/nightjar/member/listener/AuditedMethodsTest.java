@@ -51,6 +51,7 @@ class AuditedMethodsTest {
             "Admin/VerifyStandby",
             "Admin/DescribeUsage",
             "Admin/DescribeVersion",
+            "Admin/DescribeHealth",
             "Subscription/Subscribe",
             "History/FindRevision",
             "History/Log",

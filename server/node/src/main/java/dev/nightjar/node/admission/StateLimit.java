@@ -178,10 +178,12 @@ public final class StateLimit {
 
     /** Describes the limits at which writes are being rejected, with their remedies. */
     public List<String> errors() {
-        return usages(limit)
-                .filter(StateUsage::isRejecting)
-                .map(StateUsage::describe)
-                .toList();
+        return rejecting().map(StateUsage::describe).toList();
+    }
+
+    /** Returns the limits at which writes are being rejected. */
+    public Stream<StateUsage> rejecting() {
+        return usages(limit).filter(StateUsage::isRejecting);
     }
 
     /** Returns whether even puts of existing keys are rejected. */

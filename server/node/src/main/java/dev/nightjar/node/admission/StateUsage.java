@@ -70,10 +70,19 @@ public record StateUsage(Resource resource, long bytes, long limitBytes, MemberI
      * {@code endpoint status}.
      */
     String describe() {
-        String share = Math.round(100.0 * bytes / limitBytes) + "% of the memory limit of member " + member;
+        return "nightjar: " + share() + "; " + remedy();
+    }
+
+    /** Says how much of the limit is used, as a clause. */
+    public String share() {
+        return (resource == Resource.HEAP ? "leases and leased or long keys take " : "the key index takes ")
+                + Math.round(100.0 * bytes / limitBytes) + "% of the memory limit of member " + member;
+    }
+
+    /** Says how to lower the usage, as a clause. */
+    public String remedy() {
         return resource == Resource.HEAP
-                ? "nightjar: leases and leased or long keys take " + share + "; delete some of them or add memory"
-                : "nightjar: the key index takes " + share
-                        + "; compact (see --auto-compaction-retention) or delete keys or add memory";
+                ? "delete some of them or add memory"
+                : "compact (see --auto-compaction-retention) or delete keys or add memory";
     }
 }

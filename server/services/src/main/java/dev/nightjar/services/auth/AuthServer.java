@@ -39,6 +39,7 @@ import io.grpc.MethodDescriptor;
 import java.util.Arrays;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -53,6 +54,9 @@ import org.slf4j.LoggerFactory;
 public final class AuthServer implements MethodRegistry.Service {
 
     private static final Logger LOG = LoggerFactory.getLogger(AuthServer.class);
+
+    /** Skips the read barrier of UserGet and RoleGet. The console needs both to browse keys without a quorum. */
+    private static final String SERIALIZABLE_HEADER = "nightjar-serializable";
 
     private final ReadPath reads;
     private final Supplier<AuthView> authView;
@@ -85,9 +89,9 @@ public final class AuthServer implements MethodRegistry.Service {
         registry.described(AuthGrpc.getAuthStatusMethod(), AccessPolicy.ANYONE, (call, _) -> authStatus(call));
         registry.unary(AuthGrpc.getUserAddMethod(), AccessPolicy.ROOT_PROPOSAL, this::userAdd);
         registry.unary(AuthGrpc.getUserChangePasswordMethod(), AccessPolicy.ROOT_PROPOSAL, this::userChangePassword);
-        registry.described(AuthGrpc.getUserGetMethod(), AccessPolicy.USER, this::userGet);
+        registerLookup(registry, AuthGrpc.getUserGetMethod(), this::userGet);
         registry.described(AuthGrpc.getUserListMethod(), AccessPolicy.ROOT, (call, _) -> userList(call));
-        registry.described(AuthGrpc.getRoleGetMethod(), AccessPolicy.USER, this::roleGet);
+        registerLookup(registry, AuthGrpc.getRoleGetMethod(), this::roleGet);
         registry.described(AuthGrpc.getRoleListMethod(), AccessPolicy.ROOT, (call, _) -> roleList(call));
         registerChange(registry, AuthGrpc.getAuthEnableMethod(), AuthChange.ENABLE);
         registerChange(registry, AuthGrpc.getAuthDisableMethod(), AuthChange.DISABLE);
@@ -98,6 +102,16 @@ public final class AuthServer implements MethodRegistry.Service {
         registerChange(registry, AuthGrpc.getRoleDeleteMethod(), AuthChange.ROLE_DELETE);
         registerChange(registry, AuthGrpc.getRoleGrantPermissionMethod(), AuthChange.ROLE_GRANT_PERMISSION);
         registerChange(registry, AuthGrpc.getRoleRevokePermissionMethod(), AuthChange.ROLE_REVOKE_PERMISSION);
+    }
+
+    private static <M extends Message> void registerLookup(
+            MethodRegistry registry, MethodDescriptor<M, ?> method, BiFunction<UnaryCall, M, Request> lookup) {
+        registry.described(method, AccessPolicy.USER, lookup);
+        registry.describedIfHeader(
+                method,
+                AccessPolicy.USER,
+                SERIALIZABLE_HEADER,
+                lookup.andThen(request -> request.barrier(Request.Barrier.NONE)));
     }
 
     /** Registers a method whose request enters the log unchanged, except for unknown fields. */

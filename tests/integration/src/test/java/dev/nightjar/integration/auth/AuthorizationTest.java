@@ -109,7 +109,7 @@ class AuthorizationTest {
                     ElectionGrpc.getServiceDescriptor())
             .flatMap(service -> service.getMethods().stream())
             .map(method -> method.getFullMethodName())
-            .filter(name -> !name.endsWith("/Authenticate"))
+            .filter(name -> !name.endsWith("/Authenticate") && !name.endsWith("/DescribeHealth"))
             .toList();
 
     private final List<ApiClient> clients = new ArrayList<>();
@@ -453,6 +453,7 @@ class AuthorizationTest {
                 .contains("nightjar_version");
         AdminGrpc.getServiceDescriptor().getMethods().stream()
                 .filter(method -> !method.equals(AdminGrpc.getDescribeVersionMethod()))
+                .filter(method -> !method.equals(AdminGrpc.getDescribeHealthMethod()))
                 .forEach(method -> assertThat(OpenCall.start(plain, method.getFullMethodName())
                                 .finish(EMPTY))
                         .as(method.getFullMethodName())

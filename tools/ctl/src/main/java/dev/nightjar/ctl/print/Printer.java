@@ -32,6 +32,7 @@ import dev.nightjar.proto.v1.DescribeStandbyResponse;
 import dev.nightjar.proto.v1.DescribeUsageResponse;
 import dev.nightjar.proto.v1.ListEntry;
 import dev.nightjar.proto.v1.ListWatchersResponse;
+import dev.nightjar.proto.v1.Problem;
 import dev.nightjar.proto.v1.PromoteStandbyResponse;
 import dev.nightjar.proto.v1.SubscribeResponse;
 import java.util.Iterator;
@@ -71,7 +72,12 @@ public abstract class Printer {
     public record EndpointHealth(String endpoint, boolean healthy, long tookNanos, String error) {}
 
     /** The Status response of one endpoint. The Nightjar version is empty if it is unknown. */
-    public record EndpointStatus(String endpoint, StatusResponse status, boolean readReplica, String nightjarVersion) {}
+    public record EndpointStatus(
+            String endpoint,
+            StatusResponse status,
+            boolean readReplica,
+            String nightjarVersion,
+            List<Problem> problems) {}
 
     /** The HashKV response of one endpoint. */
     public record EndpointHashKv(String endpoint, HashKVResponse hash) {}

@@ -7,6 +7,7 @@ package dev.nightjar.ctl.print;
 import dev.nightjar.cli.text.Numbers;
 import dev.nightjar.ctl.print.Printer.EndpointStatus;
 import dev.nightjar.proto.etcdserverpb.StatusResponse;
+import dev.nightjar.proto.v1.Problem;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -30,6 +31,17 @@ public final class StatusText {
             add(lines, "Raft", raft(status));
             add(lines, "Downgrade to", status.getDowngradeInfo().getTargetVersion());
             status.getErrorsList().forEach(error -> add(lines, "Error", error.strip()));
+            lines.addAll(problems(endpoint.problems()));
+        }
+        return lines;
+    }
+
+    /** Returns the server's explanation and remedy for each problem. */
+    public static List<String> problems(List<Problem> problems) {
+        List<String> lines = new ArrayList<>();
+        for (Problem problem : problems) {
+            add(lines, "Problem", problem.getSummary());
+            add(lines, "Remedy", problem.getRemedy());
         }
         return lines;
     }

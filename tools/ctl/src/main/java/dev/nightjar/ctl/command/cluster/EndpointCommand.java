@@ -24,8 +24,10 @@ import dev.nightjar.proto.etcdserverpb.MemberListRequest;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.StatusRequest;
 import dev.nightjar.proto.etcdserverpb.StatusResponse;
+import dev.nightjar.proto.v1.DescribeHealthResponse;
 import dev.nightjar.proto.v1.DescribeVersionRequest;
 import dev.nightjar.proto.v1.DescribeVersionResponse;
+import dev.nightjar.proto.v1.Problem;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.util.ArrayList;
@@ -80,7 +82,9 @@ public final class EndpointCommand extends CommandGroup {
             if (status.getIsLearner() && !replicas.contains(id)) {
                 replicas.addAll(MemberCommand.readReplicas(connection));
             }
-            statuses.add(new EndpointStatus(endpoint, status, replicas.contains(id), nightjarVersion(connection, id)));
+            String version = nightjarVersion(connection, id);
+            statuses.add(
+                    new EndpointStatus(endpoint, status, replicas.contains(id), version, problems(connection, id)));
         });
         printer.accept(statuses);
         if (!errors.isEmpty()) {
@@ -100,6 +104,12 @@ public final class EndpointCommand extends CommandGroup {
         } catch (StatusRuntimeException _) {
             return "";
         }
+    }
+
+    /** Returns nothing if a load balancer has sent this call to another member. */
+    private static List<Problem> problems(Connection connection, long memberId) {
+        DescribeHealthResponse health = AlarmCommand.health(connection);
+        return health.getMemberId() == memberId ? health.getProblemsList() : List.of();
     }
 
     @Command(
