@@ -25,6 +25,7 @@ browserTest('members_are_shown_with_their_roles_and_states', async (page) => {
   await page.goto('#/cluster');
   await row(page, 'Leader', 'this member', VERSION, 'Up', 'of 2.0 GiB').waitFor();
   await row(page, 'Read replica', '<script>alert(1)</script>\\xe2\\x80\\xae', VERSION, 'Up').waitFor();
+  assert.equal(await row(page, 'Read replica').getByRole('progressbar').count(), 0); // it ignores its quota
   await row(page, 'Learner', 'Not responding').waitFor();
   await page.getByText('2 of 3').waitFor();
   await page.getByText('No responding member is configured for continuous backup').waitFor();

@@ -6,7 +6,7 @@
 /** @file Tests of the Leases view. */
 
 import assert from 'node:assert/strict';
-import { base64, browserTest, call, enableAuth, logIn, putAll } from './browser.mjs';
+import { base64, browserTest, call, enableAuth, logIn, putAll, remove } from './browser.mjs';
 
 const HTML = '<img src=x onerror=alert(1)>';
 
@@ -102,6 +102,21 @@ browserTest('without_a_quorum_a_holder_is_shown_by_its_lease', async (page) => {
   await page.unrouteAll();
   await row(page, 'locks', 'node-5');
   await call('/v3/lease/revoke', { ID: 5 });
+});
+
+browserTest('a_read_that_took_long_does_not_freeze_the_list', async (page) => {
+  await page.clock.install();
+  await page.route('**/v3/kv/range', async (route) => {
+    await page.clock.fastForward(20_000);
+    await route.continue();
+  }, { times: 1 });
+  await page.goto('#/leases?prefix=/late/');
+  await page.getByText('No leases found').waitFor();
+
+  await attach('/late/key', 0xb);
+  await page.clock.fastForward(30_000);
+  await row(page, 'leases', '/late/key');
+  await remove('/late/key');
 });
 
 browserTest('an_older_key_under_the_name_of_a_lock_is_shown_as_its_holder', async (page) => {

@@ -26,6 +26,8 @@ browserTest('errors_and_conflicts_are_shown_as_text_and_a_detached_cluster_has_n
   await page.route(DESCRIBE, (route) => route.fulfill({ json: { standby } }));
   await page.goto('');
   await line(page, 'not following its source, and is up to 1m 35s behind. Error: <img src=x').waitFor();
+  standby = { state: 'FOLLOWING', source, fenced_by_other: true };
+  await page.getByRole('alert').getByText('another standby may have taken over').waitFor();
   standby = { state: 'HALTED', source, error: 'the hashes differ' };
   await page.getByRole('alert').getByText('permanently stopped following its source. Error: the hashes differ').waitFor();
   standby = { state: 'DETACHED', source, conflict: 'revision 9' };

@@ -60,6 +60,7 @@ browserTest('a_paused_list_does_not_change_while_the_charts_do', async (page) =>
   await watch({ key: base64('late') });
   await page.getByRole('figure', { name: 'Watchers by state' }).getByText('Synced 2').waitFor();
   assert.equal(await row(page, 'late').count(), 0);
+  await page.getByText('Paused').waitFor();
   await page.keyboard.press('p');
   await row(page, 'late').waitFor();
 });
@@ -71,7 +72,7 @@ browserTest('polling_stops_when_the_view_is_left', async (page) => {
   await page.keyboard.press('2');
   await page.locator('watchers-view').waitFor({ state: 'detached' });
   const polls = [];
-  page.on('request', (request) => /metrics|admin/.test(request.url()) && polls.push(request.url()));
+  page.on('request', (request) => /metrics|admin\/watchers/.test(request.url()) && polls.push(request.url()));
 
   // The shell's heartbeat has the same period.
   for (let i = 0; i < 2; i++) {

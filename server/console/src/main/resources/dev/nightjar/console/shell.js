@@ -15,6 +15,7 @@ import './login.js';
 import './standby.js';
 import './watch/watch-view.js';
 import { callAnonymously } from './api.js';
+import { explanation, settle } from './dashboard/common.js';
 import { confirmDiscard } from './keys/key-editor.js';
 import { keyed } from './lib/directives/keyed.js';
 import { html } from './lib/lit-html.js';
@@ -53,10 +54,15 @@ const SHORTCUTS = [
 const HEARTBEAT_MILLIS = 2000;
 const HEARTBEAT_TIMEOUT_MILLIS = 5000;
 
+const NOT_FOR_LEARNERS = 'etcdserver: rpc not supported for learner';
+
 class ConsoleShell extends View {
   /** False until it is known whether the server requires a login. */
   #ready = false;
-  #hasLeader = true;
+  #isLearner = false;
+
+  /** The `Problem` messages of Admin.DescribeHealth. */
+  #problems = [];
 
   start() {
     const { signal } = this;
@@ -66,10 +72,19 @@ class ConsoleShell extends View {
     this.poll(HEARTBEAT_MILLIS, () => this.#heartbeat());
   }
 
-  /** Detects a lost connection or leader, and that authentication has been enabled or disabled. */
   async #heartbeat() {
-    const { authEnabled, hasLeader } = await probeMember();
-    this.#hasLeader = hasLeader;
+    await settle(this.#checkHealth(), this.#checkLogin());
+  }
+
+  async #checkHealth() {
+    this.#problems = (await ask('/nightjar/v1/admin/health')).problems ?? [];
+    this.update();
+  }
+
+  /** Detects that authentication has been enabled or disabled. */
+  async #checkLogin() {
+    const { authEnabled, isLearner } = await probeMember();
+    this.#isLearner = isLearner;
     if (authEnabled && !session.token && !session.loginRequired) {
       session.expire();
     } else if (!authEnabled && (session.user || session.loginRequired)) {
@@ -106,7 +121,7 @@ class ConsoleShell extends View {
     const hasView = this.#ready && (session.user || !session.loginRequired);
     return html`
       ${this.#header()}
-      ${this.#warning()}
+      ${this.#banners()}
       ${hasView && !session.loginRequired ? keyed(session.user, html`<standby-line></standby-line>`) : ''}
       ${session.loginRequired ? html`<login-form></login-form>` : ''}
       <main ?hidden=${session.loginRequired}>
@@ -119,20 +134,22 @@ class ConsoleShell extends View {
   }
 
   get #tone() {
-    if (this.error) {
-      return 'danger';
-    }
-    return this.#hasLeader ? 'ok' : 'warning';
+    return this.error || this.#problems.length > 0 ? 'danger' : 'ok';
   }
 
-  #warning() {
+  #banners() {
     if (this.error?.isOriginRejected) {
-      return banner(this.error.message);
+      return banner('warning', this.error.message);
     }
     if (this.error) {
-      return banner('Disconnected. What you see may be outdated. Reconnecting…');
+      return banner('warning', 'Disconnected. What you see may be outdated. Reconnecting…');
     }
-    return this.#hasLeader ? '' : banner('This member has no leader. What you see may be outdated, and writes fail.');
+    const groups = [...Map.groupBy(this.#problems, ({ remedy }) => remedy).values()];
+    return html`
+      ${groups.map((problems) => banner('danger problem', explanation(problems)))}
+      ${this.#isLearner
+        ? banner('warning', 'This member is a learner. It rejects most requests, so open the console of a voter.')
+        : ''}`;
   }
 
   #header() {
@@ -162,24 +179,27 @@ class ConsoleShell extends View {
 /**
  * AuthStatus needs a quorum, and learners reject it. Status is local, and fails if a login is required.
  *
- * @returns {Promise<{authEnabled: boolean, hasLeader: boolean}>}
+ * @returns {Promise<{authEnabled: boolean, isLearner: boolean}>}
  */
 async function probeMember() {
-  const ask = (path, requireLeader) =>
-    callAnonymously(path, {}, { requireLeader, timeoutMillis: HEARTBEAT_TIMEOUT_MILLIS });
-  let hasLeader = true;
+  let isLearner = false;
   try {
     const { enabled = false } = await ask('/v3/auth/status', true).catch((error) => {
-      hasLeader = !error.isNoLeader;
-      return ask('/v3/maintenance/status', false);
+      isLearner = error.message === NOT_FOR_LEARNERS;
+      return ask('/v3/maintenance/status');
     });
-    return { authEnabled: enabled, hasLeader };
+    return { authEnabled: enabled, isLearner };
   } catch (error) {
     if (error.needsLogin) {
-      return { authEnabled: true, hasLeader };
+      return { authEnabled: true, isLearner };
     }
     throw error;
   }
+}
+
+/** Sends no token, because the heartbeat must not keep a login alive. */
+function ask(path, requireLeader = false) {
+  return callAnonymously(path, {}, { requireLeader, timeoutMillis: HEARTBEAT_TIMEOUT_MILLIS });
 }
 
 function logOut() {
@@ -188,8 +208,8 @@ function logOut() {
   }
 }
 
-function banner(text) {
-  return html`<p class="banner warning" role="alert">${icon('alert')} ${text}</p>`;
+function banner(style, text) {
+  return html`<p class="banner ${style}" role="alert">${icon('alert')}<span>${text}</span></p>`;
 }
 
 customElements.define('console-shell', ConsoleShell);

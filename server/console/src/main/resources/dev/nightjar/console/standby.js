@@ -39,7 +39,7 @@ function statusLine(status) {
   if (!status || (status.state === 'DETACHED' && !status.conflict)) {
     return '';
   }
-  const isBroken = status.state === 'HALTED' || status.conflict;
+  const isBroken = status.state === 'HALTED' || status.conflict || isSuperseded(status);
   const tone = isBroken ? 'danger' : status.error || (status.fenced && status.waiting_for) ? 'warning' : 'accent';
   const detail = (label, text) =>
     text ? html` ${label}: <bdi class="untrusted">${abbreviate(fromText(text), MAX_DETAIL_LENGTH)}</bdi>` : '';
@@ -50,10 +50,15 @@ function statusLine(status) {
     </p>`;
 }
 
+function isSuperseded({ state, fenced_by_other: fencedByOther }) {
+  return state === 'FOLLOWING' && fencedByOther;
+}
+
 function summary(status) {
   const source = untrusted(status.source ?? '');
   if (status.state !== 'PROMOTED' && status.state !== 'DETACHED') {
-    return html`Read-only standby of ${source}. ${progress(status)}`;
+    const other = isSuperseded(status) ? ' The source has a CORRUPT alarm, so another standby may have taken over.' : '';
+    return html`Read-only standby of ${source}. ${progress(status)}${other}`;
   }
   const { waiting_for: addresses, held_leases: leases = 0 } = status;
   const waiting = status.fenced && addresses

@@ -27,6 +27,9 @@ import { apiRangeEnd } from './ranges.js';
 /** The number of keys per request of a scan follows from their average size, within these limits. */
 const BATCH = { minKeys: 10, maxKeys: 5000, bytes: 500_000 };
 
+/** Makes a member without a leader fail the call at once. */
+export const REQUIRE_LEADER = Object.freeze({ 'Grpc-Metadata-Hasleader': 'true' });
+
 /** Converts a `KeyValue` message to an {@link Entry}. */
 export function toEntry(kv) {
   return {
@@ -112,7 +115,8 @@ export async function oldestEntries(part, limit, signal) {
  * @returns {Promise<{ended: boolean, remaining: string, granted: string}>}
  */
 export async function timeToLive(lease, signal) {
-  const { TTL: remaining = '0', grantedTTL: granted } = await call('/v3/lease/timetolive', { ID: `${lease}` }, signal);
+  const response = await call('/v3/lease/timetolive', { ID: `${lease}` }, signal, REQUIRE_LEADER);
+  const { TTL: remaining = '0', grantedTTL: granted } = response;
   return { ended: remaining.startsWith('-'), remaining, granted };
 }
 

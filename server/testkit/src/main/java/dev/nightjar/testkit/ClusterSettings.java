@@ -96,8 +96,11 @@ public record ClusterSettings(
                 "initial-cluster", withTlsScheme("peer-cert-file", initialCluster),
                 "initial-cluster-state", state));
         all.putIfAbsent("event-loops", "1");
+        boolean hasConsole = ClusterSettings.class.getResource("/dev/nightjar/console/index.html") != null;
+        if (!hasConsole || !all.containsKey("enable-console")) { // the shaded jars lack its files
+            all.put("enable-console", "false");
+        }
         try {
-            all.put("enable-console", "false"); // the shaded jars lack its files
             return ServerConfig.of(all);
         } catch (ConfigException e) {
             throw new StartupException(e.getMessage(), e);

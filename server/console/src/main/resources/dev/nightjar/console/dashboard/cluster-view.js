@@ -9,10 +9,10 @@ import { call } from '../api.js';
 import { formatCount, formatId, formatSize, plural } from '../format.js';
 import { html } from '../lib/lit-html.js';
 import { View } from '../view.js';
-import { emptyState, errorState, icon, loadingState } from '../widgets.js';
+import { emptyState, errorState, loadingState, warningNotice } from '../widgets.js';
 import { backupLines } from './backup.js';
 import { chart } from './chart.js';
-import { callAsRoot, pollNotice, settle, stat, untrusted } from './common.js';
+import { callAsRoot, explanation, pollNotice, settle, stat, untrusted } from './common.js';
 import { History, POLL_MILLIS } from './history.js';
 import { metrics, sampleMetrics } from './metrics.js';
 
@@ -28,9 +28,14 @@ const ROLES = {
   NON_VOTING: { label: 'Non-voting' },
 };
 
-const ALARM_ADVICE = {
-  NOSPACE: 'Puts are rejected, because the quota or a disk is full. Compact and defragment, then disarm the alarm.',
-  CORRUPT: 'The member’s data differs from the other members’ data. Replace the member, then disarm the alarm.',
+/** The state of a member by the cause of its problem. The shell explains those that are `shared` by the cluster. */
+const STATES = {
+  DISK_FULL: { label: 'Disk full' },
+  STALLED: { label: 'Stalled' },
+  MEMORY_FULL: { label: 'Memory full' },
+  NO_LEADER: { label: 'No leader', shared: true },
+  CORRUPT: { label: 'Data differs', shared: true },
+  NOSPACE: { label: 'No space', shared: true },
 };
 
 const QUOTA_WARNING = 0.8;
@@ -106,26 +111,24 @@ class ClusterView extends View {
   #overview() {
     const { header, leader, raftTerm, dbSize, dbSizeQuota, errors = [] } = this.#status;
     const members = this.#members.toSorted(compareMembers);
-    const voters = members.filter(votes).length;
-    const down = this.#isRoot ? members.filter(({ status }) => !status).length : 0;
-    const alarms = errors.map(parseAlarm).filter(Boolean);
+    const quota = quotaOf(members.find(({ id }) => id === header.member_id), dbSizeQuota);
+    const faults = members
+      .flatMap(({ id, status }) => (id === header.member_id ? [] : status?.problems ?? []))
+      .filter(({ cause }) => !STATES[cause]?.shared);
+    const alarms = errors.filter(isAlarm).length;
     const warnings = errors.map(parseWarning).filter(Boolean);
     const term = `term ${formatCount(raftTerm)}`;
     const stale = this.error ? 'stale' : '';
     return html`
       ${pollNotice(this.error)}
-      ${alarms.map((alarm) => html`
-        <p class="notice danger" role="alert">${icon('alert')}<span>${this.#explain(alarm)}</span></p>`)}
-      ${warnings.map((text) => html`
-        <p class="notice warning" role="alert">${icon('alert')}<span><b>Memory is low:</b> ${text}.</span></p>`)}
+      ${faults.map((problem) => warningNotice(explanation([problem])))}
+      ${warnings.map((text) => warningNotice(html`<b>Memory is low:</b> ${text}.`))}
       <dl class="stats ${stale}">
         ${stat('Leader', leader ? this.#nameOf(leader) : 'None', term, leader ? '' : 'danger')}
-        ${down > 0
-          ? stat('Members', `${members.length - down} of ${members.length}`, `${down} not responding`, 'warning')
-          : stat('Members', members.length, plural(voters, 'voter'))}
+        ${membersStat(members, this.#isRoot)}
         ${stat('Revision', formatCount(header.revision), 'on this member')}
-        ${stat('Store size', formatSize(dbSize), quotaText(dbSize, dbSizeQuota), quotaTone(dbSize, dbSizeQuota))}
-        ${stat('Alarms', alarms.length || 'None', 'in the cluster', alarms.length > 0 ? 'danger' : '')}
+        ${stat('Store size', formatSize(dbSize), quotaText(dbSize, quota), quotaTone(dbSize, quota))}
+        ${stat('Alarms', alarms || 'None', leader ? 'in the cluster' : 'as last known', alarms > 0 ? 'danger' : '')}
       </dl>
       ${this.#isRoot ? html`<div class="backups ${stale}">${backupLines(members)}</div>` : ''}
       <div class="card" role="region" aria-label="Members" tabindex="0">
@@ -144,7 +147,8 @@ class ClusterView extends View {
   }
 
   #row(member) {
-    const { label, tone = '' } = ROLES[member.role];
+    const isDown = this.#isRoot && !member.status;
+    const { label, tone = '' } = ROLES[isDown && member.role === 'FOLLOWER' ? 'VOTER' : member.role];
     const isLocal = member.id === this.#status.header.member_id;
     const version = member.status?.nightjar_version ?? member.version;
     return html`
@@ -166,11 +170,6 @@ class ClusterView extends View {
     const name = this.#members.find((member) => member.id === id)?.name;
     return name ? untrusted(name) : formatId(id);
   }
-
-  #explain({ type, member }) {
-    const source = member ? html` on ${this.#nameOf(member)}` : '';
-    return html`<b>${type} alarm${source}.</b> ${ALARM_ADVICE[type] ?? ''}`;
-  }
 }
 
 /** Returns what any user may know of the members, in the form of Admin.DescribeCluster, plus this one's version. */
@@ -185,9 +184,9 @@ async function listMembers(leader, signal) {
   });
 }
 
-/** Parses an entry of the status' `errors`. The others are warnings, and a missing leader, which the shell reports. */
-function parseAlarm(text) {
-  return /^(?:memberID:(?<member>\d+) )?alarm:(?<type>\w+)$/.exec(text)?.groups;
+/** Tests an entry of the status' `errors`. The others are warnings and a missing leader. */
+function isAlarm(text) {
+  return /^(memberID:\d+ )?alarm:\w+$/.test(text);
 }
 
 function parseWarning(text) {
@@ -208,7 +207,34 @@ function largestLag(members = []) {
   return lags.length > 0 ? Math.max(...lags) : undefined;
 }
 
-function statusCells({ name, status }) {
+/** Only root learns which members respond. */
+function membersStat(members, isRoot) {
+  const voters = members.filter(votes);
+  if (!isRoot) {
+    return stat('Members', members.length, plural(voters.length, 'voter'));
+  }
+  const responding = members.filter(({ status }) => status);
+  const share = `${responding.length} of ${members.length}`;
+  const respondingVoters = responding.filter(votes).length;
+  if (respondingVoters <= voters.length / 2) {
+    return stat('Members', share, `no quorum: ${respondingVoters} of ${plural(voters.length, 'voter')}`, 'danger');
+  }
+  if (responding.length < members.length) {
+    return stat('Members', share, `${members.length - responding.length} not responding`, 'warning');
+  }
+  const unhealthy = members.filter(({ status }) => status.problems).length;
+  return unhealthy > 0
+    ? stat('Members', members.length, `${unhealthy} unhealthy`, 'warning')
+    : stat('Members', members.length, plural(voters.length, 'voter'));
+}
+
+/** A read replica ignores its quota. It is the only non-voting member that lists the members for other users than root. */
+function quotaOf(member, quota) {
+  return ['READ_REPLICA', 'NON_VOTING'].includes(member?.role) ? 0 : quota;
+}
+
+function statusCells(member) {
+  const { name, status } = member;
   if (!status) {
     return html`
       <td data-label="State">
@@ -218,9 +244,14 @@ function statusCells({ name, status }) {
       <td class="number muted" data-label="Revision">–</td>
       <td class="muted" data-label="Size">–</td>`;
   }
-  const { lag, revision, db_size: size = 0, db_size_quota: quota } = status;
+  const { lag, revision, db_size: size = 0, problems: [problem] = [] } = status;
+  const quota = quotaOf(member, status.db_size_quota);
   return html`
-    <td data-label="State"><span class="dot ok">Up</span></td>
+    <td data-label="State">
+      ${problem
+        ? html`<span class="badge danger" title=${problem.summary}>${STATES[problem.cause]?.label ?? 'Unhealthy'}</span>`
+        : html`<span class="dot ok">Up</span>`}
+    </td>
     <td class="number" data-label="Lag">${formatCount(lag)}</td>
     <td class="number" data-label="Revision">${formatCount(revision)}</td>
     <td class="size" data-label="Size">

@@ -33,6 +33,12 @@ export function pollNotice(error) {
   return errorNotice(error?.cause ? null : error); // only a failed fetch has a cause
 }
 
+/** Explains `Problem` messages that have the same remedy. The server encloses commands in backticks. */
+export function explanation(problems) {
+  const remedy = problems[0].remedy.split('`').map((text, index) => (index % 2 ? html`<code>${text}</code>` : text));
+  return html`<b>${problems.map(({ summary }) => summary).join(' ')}</b> ${remedy}`;
+}
+
 /** A figure with its name and a line of detail, for a list of class `stats`. */
 export function stat(label, value, detail, tone = '') {
   return html`

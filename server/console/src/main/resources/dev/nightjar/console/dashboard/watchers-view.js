@@ -153,7 +153,10 @@ class WatchersView extends View {
     }
     return html`
       <table class=${this.error ? 'stale' : ''}>
-        <caption>${formatCount(shown.length)} of ${plural(total, 'watcher')}, largest lag first. ${scope}</caption>
+        <caption>
+          ${this.#paused ? html`<span class="badge warning">Paused</span>` : ''}
+          ${formatCount(shown.length)} of ${plural(total, 'watcher')}, largest lag first. ${scope}
+        </caption>
         <thead>
           <tr>
             <th>Keys</th><th>State</th><th class="number">Lag</th><th>Client</th><th>Stream</th>

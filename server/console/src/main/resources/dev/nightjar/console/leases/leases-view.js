@@ -6,7 +6,7 @@
 /** @file The Leases view: locks with their holders and waiters, and leases with their keys. */
 
 import { abbreviate, escapeBytes, unescapeBytes } from '../bytes.js';
-import { pollNotice, settle } from '../dashboard/common.js';
+import { pollNotice } from '../dashboard/common.js';
 import { formatCount, plural } from '../format.js';
 import { leaseLink, ttlBadge } from '../keys/lease-status.js';
 import { keyed } from '../lib/directives/keyed.js';
@@ -21,6 +21,9 @@ const POLL_MILLIS = 2000;
 
 /** The delay after a read is at least this multiple of its duration, so that a large store is read less often. */
 const DELAY_FACTOR = 10;
+
+/** A read also takes long while it waits for a login or a quorum. */
+const MAX_DELAY_MILLIS = 30_000;
 
 /** Each visible row takes one request per poll. */
 const PAGE_ROWS = { locks: 10, leases: 25 };
@@ -73,14 +76,15 @@ class LeasesView extends View {
     this.update();
   }
 
-  /** Sends at most two requests at a time, which leaves the browser's other connections to the shell. */
+  /** Sends one request at a time, which leaves the browser's other connections to the shell. */
   async #refresh(signal) {
     await this.#ifDue('listing', async () => {
       const listing = await (this.#id === undefined ? listLeases(this.#prefix, signal) : findLease(this.#id, signal));
       signal.throwIfAborted();
       this.#listing = listing;
     });
-    await settle(this.#readLocks(signal), this.#readTimes(signal));
+    const failure = await this.#readTimes(signal).catch((error) => error);
+    await this.#readLocks(failure, signal);
   }
 
   async #readTimes(signal) {
@@ -95,9 +99,9 @@ class LeasesView extends View {
 
   /**
    * Shows a queue only together with the names of its holder and waiters. The names need a quorum, so after a failure the
-   * remaining queues are shown without them.
+   * remaining queues are shown without them, and the failure is thrown.
    */
-  async #readLocks(signal) {
+  async #readLocks(earlierFailure, signal) {
     const prefixes = this.#page('locks').rows;
     this.#queues = new Map([...this.#queues].filter(([prefix]) => prefixes.includes(prefix)));
     if (this.#queues.size < prefixes.length) {
@@ -107,7 +111,7 @@ class LeasesView extends View {
     await this.#ifDue('queues', async () => {
       queues = await readEach(prefixes, lockQueue, signal);
     });
-    let failure;
+    let failure = earlierFailure;
     for (const [prefix, queue] of queues) {
       // The description of a contender does not change.
       const known = this.#queues.get(prefix)?.contenders;
@@ -134,7 +138,7 @@ class LeasesView extends View {
     const start = performance.now();
     if (start >= this.#due[name]) {
       await read();
-      this.#due[name] = start + DELAY_FACTOR * (performance.now() - start);
+      this.#due[name] = start + Math.min(DELAY_FACTOR * (performance.now() - start), MAX_DELAY_MILLIS);
       this.update();
     }
   }
@@ -185,7 +189,9 @@ class LeasesView extends View {
   #content({ leases, locks, isTruncated }) {
     const none = `None of the keys that you may read ${this.#prefix ? 'under this prefix ' : ''}has a lease.`;
     return html`
-      ${pollNotice(this.error)}
+      ${this.error?.isNoLeader
+        ? warningNotice('With no leader, the times to live and the names of holders are unknown.')
+        : pollNotice(this.error)}
       ${isTruncated
         ? warningNotice('There are too many keys to scan, so some keys and locks may be missing. Enter a longer prefix.')
         : ''}
@@ -243,10 +249,11 @@ class LeasesView extends View {
   #leaseRow({ id, keys }) {
     const { isPartial, isTruncated } = this.#listing;
     const shown = keys.slice(0, this.#id === undefined ? MAX_KEYS_PER_ROW : MAX_KEYS_OF_ONE_LEASE);
+    const unknown = this.error ? html`<span class="badge warning">TTL unknown</span>` : '';
     return html`
       <tr>
         <td>${leaseLink(id)}</td>
-        <td data-label="Time to live">${this.#times.has(id) ? ttlBadge(this.#times.get(id)) : ''}</td>
+        <td data-label="Time to live">${this.#times.has(id) ? ttlBadge(this.#times.get(id)) : unknown}</td>
         <td class="keys" data-label="Keys">
           ${shown.map((key) => html`<div>${keyLink(key, abbreviate(key))}</div>`)}
           ${keys.length > 0 ? '' : html`<span class="muted">${isPartial || isTruncated ? 'None found' : 'None'}</span>`}

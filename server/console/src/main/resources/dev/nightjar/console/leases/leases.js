@@ -15,7 +15,7 @@ import { abbreviate, fromBase64 } from '../bytes.js';
 import { formatId } from '../format.js';
 import { entryAt } from '../log/changes.js';
 import { covers, intersect, keyRange, prefixRange, readableRanges } from '../ranges.js';
-import { currentRevision, get, listKeys, nextBatchSize, oldestEntries } from '../store.js';
+import { currentRevision, get, listKeys, nextBatchSize, oldestEntries, REQUIRE_LEADER } from '../store.js';
 
 /**
  * @typedef {object} Listing
@@ -52,12 +52,13 @@ export async function listLeases(prefix, signal) {
 }
 
 /**
- * Lists one lease, with the keys that the user may read.
+ * Lists one lease, with the keys that the user may read. Works without a quorum.
  *
  * @returns {Promise<Listing>}
  */
 export async function findLease(id, signal) {
-  const response = await unlessDenied(call('/v3/lease/timetolive', { ID: `${id}`, keys: true }, signal));
+  const response = await unlessDenied(call('/v3/lease/timetolive', { ID: `${id}`, keys: true }, signal, REQUIRE_LEADER))
+    .catch((error) => (error.isNoLeader ? null : Promise.reject(error)));
   const keys = (response?.keys ?? []).map((key) => fromBase64(key));
   const coverage = response ? {} : await scan('', signal, (key, lease) => lease === id && keys.push(key));
   return toListing(new Map([[id, keys]]), coverage);
