@@ -177,7 +177,7 @@ final class JsonDump {
         Set<String> seen = beginObject();
         while (json.hasNext()) {
             switch (nextName(consul ? CONSUL_ENTRY_FIELDS : ETCD_ENTRY_FIELDS, seen)) {
-                case "key" -> key = consul ? text(nextString("key")) : nextBase64("key");
+                case "key" -> key = consul ? ByteString.copyFromUtf8(nextString("key")) : nextBase64("key");
                 case "value" -> value = nextBase64("value");
                 case "lease" -> hasLease = nextNumber("lease") != 0;
                 case "flags" -> flagged += nextNumber("flags") == 0 ? 0 : 1;
@@ -251,13 +251,6 @@ final class JsonDump {
         } catch (IllegalArgumentException _) {
             return null;
         }
-    }
-
-    private ByteString text(String key) {
-        if (key.codePoints().anyMatch(point -> Character.getType(point) == Character.SURROGATE)) {
-            throw error("an escape in the key is only half of a surrogate pair");
-        }
-        return ByteString.copyFromUtf8(key);
     }
 
     private boolean skipNull() throws IOException {
