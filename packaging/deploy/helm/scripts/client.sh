@@ -7,7 +7,9 @@ ctl() { # ctl ENDPOINT ARGUMENT...
     export ETCDCTL_ENDPOINTS="$1"
     shift
     if [ -f /etc/nightjar/auth/password ]; then
-      ETCDCTL_PASSWORD=$(cat /etc/nightjar/auth/password)
+      # Like the server, this drops a byte order mark, carriage returns and blank lines.
+      ETCDCTL_PASSWORD=$(sed -e "1s/^$(printf '\357\273\277')//" -e "s/$(printf '\r')\$//" -e '/^[[:space:]]*$/d' \
+        /etc/nightjar/auth/password)
       export ETCDCTL_USER="$ROOT_USER" ETCDCTL_PASSWORD
     fi
     case $ETCDCTL_ENDPOINTS in https:*)

@@ -5,19 +5,18 @@
 package dev.nightjar.junit;
 
 import dev.nightjar.Store;
+import dev.nightjar.base.tls.TlsFiles;
+import dev.nightjar.base.tls.TlsFilesException;
 import dev.nightjar.junit.internal.Backend;
 import dev.nightjar.junit.internal.ClusterSpec;
 import dev.nightjar.junit.internal.Launcher;
 import dev.nightjar.junit.internal.LazyBackend;
 import java.io.IOException;
-import java.io.InputStream;
 import java.net.URI;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.Certificate;
-import java.security.cert.CertificateFactory;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
@@ -102,11 +101,10 @@ public final class NightjarCluster implements AutoCloseable {
      * @throws IllegalStateException without {@link ClusterBuilder#tls()}
      */
     public SSLContext sslContext() {
-        try (InputStream pem = Files.newInputStream(caFile())) {
+        try {
             KeyStore trusted = KeyStore.getInstance(KeyStore.getDefaultType());
             trusted.load(null, null);
-            for (Certificate certificate :
-                    CertificateFactory.getInstance("X.509").generateCertificates(pem)) {
+            for (Certificate certificate : TlsFiles.certificates(caFile())) {
                 trusted.setCertificateEntry("ca" + trusted.size(), certificate);
             }
             TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
@@ -114,7 +112,7 @@ public final class NightjarCluster implements AutoCloseable {
             SSLContext context = SSLContext.getInstance("TLS");
             context.init(null, trust.getTrustManagers(), null);
             return context;
-        } catch (IOException | GeneralSecurityException e) {
+        } catch (IOException | TlsFilesException | GeneralSecurityException e) {
             throw new IllegalStateException("cannot load " + caFile(), e);
         }
     }

@@ -106,6 +106,7 @@ final class SeedResource {
     private void readNestedMaps(String text) {
         LoadSettings settings = LoadSettings.builder()
                 .setLabel(name)
+                .setCodePointLimit(MAX_EXPANDED_CHARS)
                 .setSchema(new FailsafeSchema())
                 .build();
         Iterator<Node> documents =

@@ -74,11 +74,13 @@ class PipedInputTest {
     void transaction_runs_while_its_input_stays_open_and_may_have_only_failure_requests() throws IOException {
         try (var out = new PipedOutputStream();
                 var in = new PipedInputStream(out)) {
+            server.script(List.of(List.of("< succeeded: true")));
             lines("mod(\"a\") = \"0\";;;put a b;;").transferTo(out);
 
             assertThat(run(in, "txn")).as(ctl.err.text()).isZero();
         }
         assertThat(server.requests()).containsExactly("KV/Txn " + COMPARE + " failure " + PUT);
+        assertThat(ctl.err.text()).startsWith("No request was run");
     }
 
     @ParameterizedTest
@@ -89,6 +91,8 @@ class PipedInputTest {
             mod("a") = "0";;;put a b;                  | line 4 would run only if a comparison fails
             mod("a") = "0";;;put a b;;get a;;          | line 6 follows the end of the transaction
             mod("a") = "0";;put a b;;;get a;;          | line 6 follows the end of the transaction
+            ;                                          | the input ends before the requests
+            mod("a") = "0";;                           | the input ends before the requests
             mod("a") = "0";;;;put a b;;                | line 5 follows the end of the transaction
             """)
     void empty_line_that_moves_a_request_to_another_section_is_refused(String text, String message) {
@@ -142,6 +146,14 @@ class PipedInputTest {
         };
 
         assertRefused(endless, command, limit);
+    }
+
+    @Test
+    void input_at_its_limit_is_read() {
+        assertThat(run(lines(";put a b" + ";".repeat(99_999)), "txn")).isZero();
+        assertThat(run(new ByteArrayInputStream(new byte[64 << 20]), "--max-request-bytes=1 put a"))
+                .isNotZero();
+        assertThat(ctl.err.text()).contains("trying to send message larger than max");
     }
 
     @Test

@@ -96,7 +96,7 @@ final class JwtKeys {
         try {
             return new JwtKeys(algorithm, publicFile, privateFile);
         } catch (GeneralSecurityException e) {
-            throw new ConfigException("invalid key: Key must be a PEM encoded PKCS1 or PKCS8 key");
+            throw new ConfigException("invalid key: Key must be a PEM encoded PKCS1 or PKCS8 key, in ASCII or UTF-8");
         }
     }
 

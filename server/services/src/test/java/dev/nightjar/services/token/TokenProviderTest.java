@@ -94,8 +94,12 @@ class TokenProviderTest {
         assertRejected("HS256,priv-key=" + empty, "auth: missing key data");
         assertRejected(
                 "ES256,priv-key=" + privateKey + ",pub-key=" + publicKey, "auth: public and private keys don't match");
-        assertRejected("ES384,priv-key=" + privateKey, "invalid key: Key must be a PEM encoded PKCS1 or PKCS8 key");
-        assertRejected("RS256,priv-key=" + text, "invalid key: Key must be a PEM encoded PKCS1 or PKCS8 key");
+        assertRejected(
+                "ES384,priv-key=" + privateKey,
+                "invalid key: Key must be a PEM encoded PKCS1 or PKCS8 key, in ASCII or UTF-8");
+        assertRejected(
+                "RS256,priv-key=" + text,
+                "invalid key: Key must be a PEM encoded PKCS1 or PKCS8 key, in ASCII or UTF-8");
     }
 
     private void assertRejected(String options, String message) {

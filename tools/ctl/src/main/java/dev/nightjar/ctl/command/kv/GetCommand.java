@@ -5,7 +5,6 @@
 package dev.nightjar.ctl.command.kv;
 
 import dev.nightjar.cli.Moment;
-import dev.nightjar.clientcore.Errors;
 import dev.nightjar.clientcore.RpcException;
 import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
@@ -21,7 +20,6 @@ import dev.nightjar.ctl.print.SimplePrinter;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.RangeRequest.SortOrder;
 import dev.nightjar.proto.etcdserverpb.RangeRequest.SortTarget;
-import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import io.grpc.StatusRuntimeException;
 import java.util.List;
 import java.util.Locale;
@@ -102,74 +100,31 @@ public final class GetCommand extends CtlCommand {
                         .setRevision(Moments.resolve(revision, connection, context.console()))
                         .build();
             }
-            if (stream) {
-                printStream(connection, request, printer);
-            } else if (context.maxResponseBytes() > 0
-                    || !isPageable(request)
-                    || !printInPages(connection, request, printer)) {
-                printer.range(connection.kv().range(request));
+            try (RangeSpool range = read(connection, request, context.maxResponseBytes() > 0)) {
+                range.print(printer);
             }
         }
     }
 
-    private static void printStream(Connection connection, RangeRequest request, Printer printer) {
-        try (RangeSpool spool = new RangeSpool()) {
-            connection.kv().rangeStream(request).forEachRemaining(chunk -> spool.add(chunk.getRangeResponse()));
-            spool.print(printer);
+    /** @param isLimited whether the user has limited the size of the response, which pages would evade */
+    private RangeSpool read(Connection connection, RangeRequest request, boolean isLimited) {
+        if (stream) {
+            return RangeSpool.of(spool -> connection
+                    .kv()
+                    .rangeStream(request)
+                    .forEachRemaining(chunk -> spool.add(chunk.getRangeResponse())));
         }
-    }
-
-    private static boolean isPageable(RangeRequest request) {
-        return !request.getRangeEnd().isEmpty()
-                && request.getSortOrder() == SortOrder.NONE
-                && request.getSortTarget() == SortTarget.KEY;
-    }
-
-    /**
-     * Prints a range from one response if that is small, and otherwise from pages.
-     *
-     * @return false if a compaction has overtaken the pages, which cannot happen to a single response
-     */
-    private static boolean printInPages(Connection connection, RangeRequest request, Printer printer) {
-        RangePager.Reader reader = (range, maxBytes) -> {
+        RangeReader reader = new RangeReader((range, maxBytes) -> {
             try {
                 return connection.kv().withMaxInboundMessageSize(maxBytes).range(range);
             } catch (StatusRuntimeException e) {
                 throw new RpcException(e.getStatus(), false);
             }
-        };
-        try (RangeSpool spool = new RangeSpool()) {
-            try {
-                printer.range(reader.range(request, RangePager.MAX_PAGE_BYTES));
-                return true;
-            } catch (RpcException e) {
-                if (!Errors.isResponseTooLarge(e.status())) {
-                    throw e;
-                }
-            }
-            readPages(new RangePager(reader, request), request.getLimit(), spool);
-            spool.print(printer);
-            return true;
+        });
+        try {
+            return isLimited ? reader.readAtOnce(request) : reader.read(request);
         } catch (RpcException e) {
-            if (request.getRevision() == 0 && Errors.COMPACTED.equals(e.status().getDescription())) {
-                return false;
-            }
             throw e.status().asRuntimeException();
-        }
-    }
-
-    private static void readPages(RangePager pages, long limit, RangeSpool spool) {
-        long remaining = limit > 0 ? limit : Long.MAX_VALUE;
-        boolean more = false;
-        for (boolean first = true; !more && pages.position() != null; first = false) {
-            RangeResponse page = pages.next();
-            int wanted = (int) Math.min(remaining, page.getKvsCount());
-            remaining -= wanted;
-            more = wanted < page.getKvsCount();
-            RangeResponse.Builder chunk = first ? page.toBuilder().clearKvs() : RangeResponse.newBuilder();
-            spool.add(chunk.addAllKvs(page.getKvsList().subList(0, wanted))
-                    .setMore(more)
-                    .build());
         }
     }
 

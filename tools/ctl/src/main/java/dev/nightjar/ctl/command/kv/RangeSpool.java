@@ -21,6 +21,7 @@ import java.nio.channels.SeekableByteChannel;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -39,10 +40,35 @@ final class RangeSpool implements AutoCloseable {
     private @Nullable SeekableByteChannel file;
     private int chunksInFile;
 
-    /** Merges a chunk into the response. */
-    void add(RangeResponse chunk) {
+    private RangeSpool() {}
+
+    /** Holds a response that is in memory already. */
+    static RangeSpool of(RangeResponse response) {
+        RangeSpool spool = new RangeSpool();
+        spool.merge(response);
+        return spool;
+    }
+
+    /** Holds the chunks that the source adds. */
+    static RangeSpool of(Consumer<RangeSpool> source) {
+        RangeSpool spool = new RangeSpool();
+        try {
+            source.accept(spool);
+            return spool;
+        } catch (RuntimeException e) {
+            spool.close();
+            throw e;
+        }
+    }
+
+    private void merge(RangeResponse chunk) {
         summary.mergeFrom(chunk.toBuilder().clearKvs().build());
         newest.addAll(chunk.getKvsList());
+    }
+
+    /** Merges a chunk into the response. */
+    void add(RangeResponse chunk) {
+        merge(chunk);
         newestBytes += chunk.getSerializedSize();
         if (newestBytes < RangePager.MAX_PAGE_BYTES / 2) {
             return;

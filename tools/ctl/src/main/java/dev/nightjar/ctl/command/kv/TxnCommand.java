@@ -11,6 +11,7 @@ import dev.nightjar.ctl.connection.ConnectionOptions;
 import dev.nightjar.ctl.connection.CtlException;
 import dev.nightjar.ctl.print.Printer;
 import dev.nightjar.proto.etcdserverpb.TxnRequest;
+import dev.nightjar.proto.etcdserverpb.TxnResponse;
 import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -43,9 +44,14 @@ public final class TxnCommand extends CtlCommand {
         }
         Printer printer = context.printer(Printer.Kind.KV);
         ConnectionOptions options = context.connectionOptions(); // a password precedes the transaction
-        TxnRequest request = new TxnReader(context.console(), interactive).read();
+        TxnRequest request = new TxnInput(context.console(), interactive).read();
         try (Connection connection = Connection.open(options)) {
-            printer.txn(connection.kv().txn(request));
+            TxnResponse response = connection.kv().txn(request);
+            printer.txn(response);
+            if (response.getSucceeded() && request.getSuccessCount() == 0 && request.getFailureCount() > 0) {
+                context.console()
+                        .notice("No request was run: those after two empty lines run only if a comparison fails.");
+            }
         }
     }
 }

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * <p>One empty line too many moves the requests after it into the next section or out of the transaction, which then
  * succeeds without them. Input that may have such a line is therefore refused.
  */
-final class TxnReader {
+final class TxnInput {
     private static final int MAX_LINES = 100_000;
 
     /** A terminal or a pipe may stay open after the transaction. */
@@ -43,11 +43,11 @@ final class TxnReader {
     /** The number of the last line that was read. */
     private volatile int number;
 
-    private long chars;
+    private long bytes;
     private boolean ended;
 
     /** @param interactive whether to prompt for each section, which leaves no doubt about it */
-    TxnReader(Console console, boolean interactive) {
+    TxnInput(Console console, boolean interactive) {
         this.console = console;
         this.interactive = interactive;
         lines = new LineReader(console.in());
@@ -55,12 +55,12 @@ final class TxnReader {
 
     TxnRequest read() {
         TxnRequest.Builder request = TxnRequest.newBuilder().addAllCompare(section("compares:", CompareParser::parse));
-        if (ended) {
+        request.addAllSuccess(section("success requests (get, put, del):", TxnInput::operation));
+        int failureLine = number + 1;
+        request.addAllFailure(section("failure requests (get, put, del):", TxnInput::operation));
+        if (ended && request.getSuccessCount() + request.getFailureCount() == 0) {
             throw invalid("the input ends before the requests, which follow the comparisons and an empty line");
         }
-        request.addAllSuccess(section("success requests (get, put, del):", TxnReader::operation));
-        int failureLine = number + 1;
-        request.addAllFailure(section("failure requests (get, put, del):", TxnReader::operation));
         if (interactive) {
             return request.build();
         }
@@ -87,6 +87,9 @@ final class TxnReader {
         }
         List<String> section = new ArrayList<>();
         for (String line = next(); line != null && !line.isBlank(); line = next()) {
+            if (interactive) {
+                var _ = parse(line.strip(), parser); // reports a typing error at once
+            }
             section.add(line.strip());
         }
         if (interactive && ended) {
@@ -134,8 +137,8 @@ final class TxnReader {
         if (line != null) {
             int count = number + 1;
             number = count;
-            chars += line.length();
-            if (count > MAX_LINES || chars > LineReader.MAX_LINE_BYTES) {
+            bytes += RawText.bytes(line).size();
+            if (count > MAX_LINES || bytes > LineReader.MAX_LINE_BYTES) {
                 throw invalid("the input is larger than the limit of " + MAX_LINES + " lines or "
                         + LineReader.MAX_LINE_BYTES + " bytes");
             }
