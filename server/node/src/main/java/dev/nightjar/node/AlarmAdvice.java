@@ -29,11 +29,13 @@ record AlarmAdvice(LongPredicate isMember, LongPredicate isRemoved, boolean isSt
     private static final String DISARM = "run `nightjar ctl alarm disarm`.";
 
     private static final String STOP_FENCED_CLUSTER = "Do not disarm the alarm, or two clusters may accept writes."
-            + " Move the clients to the standby, and stop this cluster. Only if the standby will never run again,"
-            + " lift the fence with `nightjar ctl alarm disarm --force`.";
-
+            + " Once `nightjar ctl standby status` shows PROMOTED on the standby, move the clients there and stop this"
+            + " cluster. If the standby is lost after it has accepted writes, restore its backup. Only if it has never"
+            + " accepted writes and will never run again, or if this cluster was restored to replace it, run"
+            + " `nightjar ctl alarm disarm --force`.";
     private static final String ADD_SPACE =
-            "enlarge the full disk or restart each member with a larger `--quota-backend-bytes`, and then " + DISARM;
+            "enlarge the full disk or restart one member at a time with a larger `--quota-backend-bytes`, and then "
+                    + DISARM;
 
     private static final String FREE_SPACE = "See what fills the store with `nightjar ctl usage`, and delete the keys"
             + " that you do not need. Then discard the history with `nightjar ctl compaction REVISION` at the current"
@@ -46,20 +48,28 @@ record AlarmAdvice(LongPredicate isMember, LongPredicate isRemoved, boolean isSt
                 .map(alarm -> alarm.getAlarm() == AlarmType.CORRUPT
                         ? corrupt(alarm.getMemberID())
                         : noSpace(alarm.getMemberID()))
-                .sorted(Comparator.comparing(Problem::getCause).thenComparingLong(Problem::getMemberId))
+                .sorted(Comparator.comparing(Problem::getCause)
+                        .thenComparing(problem -> !needsRepair(problem))
+                        .thenComparingLong(Problem::getMemberId))
                 .toList();
         return problems.stream()
-                .map(problem -> defer(problem, problems.getFirst().getCause()))
+                .map(problem -> defer(problem, problems.getFirst()))
                 .toList();
     }
 
-    private static Problem defer(Problem problem, Cause mostSerious) {
-        if (problem.getCause() == mostSerious) {
+    /** Returns whether members still have the data that an alarm doubts. */
+    private boolean needsRepair(Problem problem) {
+        return problem.getCause() == Cause.CORRUPT
+                && (problem.getMemberId() == 0 || isMember.test(problem.getMemberId()));
+    }
+
+    private Problem defer(Problem problem, Problem mostSerious) {
+        if (problem.getCause() == mostSerious.getCause() && needsRepair(problem) == needsRepair(mostSerious)) {
             return problem;
         }
-        String remedy = mostSerious == Cause.FENCED
+        String remedy = mostSerious.getCause() == Cause.FENCED
                 ? "Leave this alarm as it is while the cluster is fenced."
-                : "Resolve the CORRUPT alarm first.";
+                : "Resolve the CORRUPT alarm above first.";
         return problem.toBuilder().setRemedy(remedy).build();
     }
 
@@ -71,7 +81,8 @@ record AlarmAdvice(LongPredicate isMember, LongPredicate isRemoved, boolean isSt
                     Cause.CORRUPT,
                     id,
                     alarm + "the data of the members differs, and no majority agrees.",
-                    "Restore a backup, or build a new cluster from one member whose data you trust.");
+                    "Restore a backup, or build a new cluster from one member whose data you trust. The alarm is"
+                            + " copied with the data, so then " + DISARM);
         }
         if (isMember.test(id)) {
             return problem(
@@ -79,7 +90,7 @@ record AlarmAdvice(LongPredicate isMember, LongPredicate isRemoved, boolean isSt
                     id,
                     differs,
                     "Keep a copy of its data directory, remove it with `nightjar ctl member remove " + new MemberId(id)
-                            + "`, and " + DISARM + " Then add a replacement.");
+                            + "`, and add a replacement. Once every member that an alarm names is removed, " + DISARM);
         }
         if (isRemoved.test(id)) {
             return problem(Cause.CORRUPT, id, differs, "That member has been removed, so " + DISARM);

@@ -57,11 +57,19 @@ class AlarmAdviceTest {
     }
 
     @Test
+    void disarming_waits_for_the_last_corrupt_member() {
+        List<Problem> problems = explain(false, alarm(CORRUPT, 1), alarm(CORRUPT, REMOVED), alarm(CORRUPT, MEMBER));
+
+        assertThat(problems.getFirst().getMemberId()).isEqualTo(MEMBER);
+        assertThat(problems.subList(1, 3)).extracting(Problem::getRemedy).noneMatch(text -> text.contains("disarm"));
+    }
+
+    @Test
     void deletes_are_not_advised_while_they_are_rejected() {
         assertThat(explain(false, alarm(NOSPACE, MEMBER), alarm(CORRUPT, MEMBER))
                         .getLast()
                         .getRemedy())
-                .isEqualTo("Resolve the CORRUPT alarm first.");
+                .isEqualTo("Resolve the CORRUPT alarm above first.");
         assertThat(explain(true, alarm(NOSPACE, MEMBER)).getFirst().getRemedy())
                 .contains("--quota-backend-bytes")
                 .doesNotContain("ctl compaction");

@@ -217,7 +217,7 @@ function membersStat(members, isRoot) {
   const share = `${responding.length} of ${members.length}`;
   const respondingVoters = responding.filter(votes).length;
   if (respondingVoters <= voters.length / 2) {
-    return stat('Members', share, `no quorum: ${respondingVoters} of ${plural(voters.length, 'voter')}`, 'danger');
+    return stat('Members', share, `no quorum: reaches ${respondingVoters} of ${plural(voters.length, 'voter')}`, 'danger');
   }
   if (responding.length < members.length) {
     return stat('Members', share, `${members.length - responding.length} not responding`, 'warning');

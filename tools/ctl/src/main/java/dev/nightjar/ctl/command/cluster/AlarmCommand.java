@@ -51,7 +51,7 @@ public final class AlarmCommand extends CommandGroup {
             name = "disarm",
             description = {
                 "Disarms all alarms and lists them.",
-                "Keeps the CORRUPT alarm with which a standby has fenced the cluster, and then exits with 1."
+                "Refuses if a standby has fenced the cluster with a CORRUPT alarm."
             })
     void disarm(
             @Parameters(hidden = true, arity = "0..*") @Nullable List<String> arguments,
@@ -60,14 +60,15 @@ public final class AlarmCommand extends CommandGroup {
         Arguments.require(arguments, 0, 0, "alarm disarm command accepts no arguments");
         Printer printer = context().printer(Printer.Kind.ALARM);
         AlarmResponse.Builder disarmed = AlarmResponse.newBuilder();
-        boolean fenced = false;
         try (Connection connection = context().connect()) {
             AlarmResponse active = connection.maintenance().alarm(AlarmRequest.getDefaultInstance());
+            if (!force && active.getAlarmsList().stream().anyMatch(alarm -> isFence(connection, alarm))) {
+                throw new CtlException(
+                        ExitCode.ERROR,
+                        "a CORRUPT alarm appears to be the fence of a standby, so nothing was disarmed: two clusters"
+                                + " could accept writes. Pass --force only if no standby has taken over or ever will.");
+            }
             for (AlarmMember alarm : active.getAlarmsList()) {
-                if (!force && isFence(connection, alarm)) {
-                    fenced = true;
-                    continue;
-                }
                 AlarmRequest request = AlarmRequest.newBuilder()
                         .setAction(AlarmRequest.AlarmAction.DEACTIVATE)
                         .setMemberID(alarm.getMemberID())
@@ -77,13 +78,6 @@ public final class AlarmCommand extends CommandGroup {
             }
         }
         printer.alarms(disarmed.build());
-        if (fenced) {
-            context().output().flush(); // precedes the error
-            throw new CtlException(
-                    ExitCode.ERROR,
-                    "kept a CORRUPT alarm that appears to be the fence of a standby; without it, two clusters may"
-                            + " accept writes. Pass --force only if no standby of this cluster will ever run again.");
-        }
     }
 
     /** etcd does not explain its alarms, so there an ID that belongs to no current member counts as a fence. */
