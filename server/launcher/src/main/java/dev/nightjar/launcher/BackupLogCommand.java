@@ -73,6 +73,10 @@ final class BackupLogCommand extends BackupCommand.ArchiveCommand {
     void run(Archive archive, Catalog catalog) throws IOException {
         selection.validate(this::usageError);
         Branch branch = catalog.select(history);
+        long newest = branch.newest().revision();
+        if (selection.since().revision() > newest + 1) {
+            throw usageError(selection.since().describeFuture("--since", newest));
+        }
         ByteString start = ByteString.copyFromUtf8(prefix);
         LogFilter filter = selection.filter(err::println);
         var query = new ArchiveLog.Query(

@@ -257,6 +257,8 @@ class BackupCommandTest {
         assertThat(succeeded(backup("log", "--kind=delete"))).isEmpty();
         assertThat(errors()).startsWith("Note: the backup ends at revision 4 ");
         assertThat(backup("log", "--since=3", "--until=2")).isEqualTo(2);
+        assertThat(backup("log", "--since=20270104")).isEqualTo(2);
+        assertThat(errors()).contains("for a time, write 2027-01-04");
 
         String[] row = succeeded(backup("log", "--limit=1"))
                 .lines()

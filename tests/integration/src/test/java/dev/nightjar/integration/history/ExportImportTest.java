@@ -8,6 +8,7 @@ import static com.google.protobuf.ByteString.copyFromUtf8;
 import static dev.nightjar.integration.history.RevertTest.typed;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
 
 import com.google.gson.JsonParser;
 import com.google.protobuf.ByteString;
@@ -335,6 +336,19 @@ class ExportImportTest {
     }
 
     @Test
+    void repeated_import_does_not_bring_back_a_key_that_was_deleted_since() {
+        assumeThat(kind).as("etcd has no log of deletions").isNotEqualTo(ServerKind.ETCD);
+        write(HEADER + "  app/flag: on\n" + END);
+        String command = "import -y " + file + " --reviewed-at " + mark(ctl("import --dry-run -w json " + file));
+        api.put("app/unrelated", "");
+        assertThat(ctl(command).code()).isZero();
+        api.delete("app/flag");
+
+        assertThat(ctl(command).err()).contains("changes made after the review");
+        assertThat(state()).containsOnlyKeys("app/unrelated");
+    }
+
+    @Test
     void pipe_copies_a_prefix_also_into_itself_and_back() {
         api.put("app/a", "1");
         api.put("app/v2/stale", "2");
@@ -359,7 +373,7 @@ class ExportImportTest {
         api.put("new/stale", "");
         String get = "get app/ --prefix -w json";
 
-        assertThat(pipe(get, "--delete").err()).contains("--delete needs", "--from-prefix");
+        assertThat(pipe(get, "--to-prefix app/ --delete").err()).contains("--delete needs", "--from-prefix");
         assertThat(pipe(get + " --limit 1", "").code()).isEqualTo(3);
         assertThat(pipe(get + " --keys-only", "").code()).isEqualTo(3);
         assertThat(pipe(get, "--from-prefix app/e").err()).contains("entry 1: the key does not start with");
@@ -368,9 +382,10 @@ class ExportImportTest {
                 .contains("have a lease in the file: 1.");
         write("[{\"key\": \"db/url\", \"flags\": 0, \"value\": \"eA==\"}]");
         assertThat(ctl("import -y --to-prefix consul/ " + file).code()).isZero();
+        assertThat(ctl("import -y " + file).out()).contains("revert --keys \"db/url\"");
 
         assertThat(state())
-                .hasSize(6)
+                .hasSize(7)
                 .containsAllEntriesOf(Map.of("new/a", "1", "new/empty", "", "consul/db/url", "x"));
     }
 

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.ctl.command.history;
 
-import com.google.protobuf.ByteString;
 import dev.nightjar.cli.text.RawText;
 import dev.nightjar.clientcore.export.ExportFormatException;
 import dev.nightjar.ctl.command.Arguments;
@@ -156,7 +155,7 @@ public final class ImportCommand extends CtlCommand {
                 connection,
                 base,
                 options,
-                wording(comparison.file().prefix(), base),
+                wording(comparison.file(), base),
                 context.console().out())) {
             compare(
                     comparison,
@@ -184,7 +183,8 @@ public final class ImportCommand extends CtlCommand {
             } else if (difference.to() == null && leased) {
                 keptLeased++;
             } else if (leased) {
-                changes.accept(difference, "it has a lease in the cluster");
+                String conflict = comparison.review().add(difference);
+                changes.accept(difference, conflict == null ? "it has a lease in the cluster" : conflict);
             } else {
                 requireFit(comparison, difference.to());
                 changes.accept(difference, comparison.review().add(difference));
@@ -221,10 +221,10 @@ public final class ImportCommand extends CtlCommand {
         }
     }
 
-    private static WritePlan.Wording wording(ByteString prefix, long base) {
+    private static WritePlan.Wording wording(ImportFile file, long base) {
         return new WritePlan.Wording(
                 "imported",
-                KeyArguments.describe(prefix) + " to revision " + base,
+                file.describe() + " to revision " + base,
                 "the keys that are marked with ! were not written",
                 "keys that have a lease in the cluster cannot be imported",
                 "after those keys have expired or have been deleted");

@@ -49,6 +49,7 @@ final class ImportFile implements RangeHistory.Keys, Closeable {
     /** The longest prefix of all keys, if the file's prefix is not known. */
     private @Nullable ByteString common;
 
+    private boolean isOneKey;
     private boolean hasPrefix = true;
     private long position;
 
@@ -95,6 +96,9 @@ final class ImportFile implements RangeHistory.Keys, Closeable {
 
     private void readJson(InputStream in, Consumer<String> notices) throws IOException {
         hasPrefix = options.fromPrefix() != null || options.toPrefix() != null;
+        if (options.delete() && options.fromPrefix() == null) {
+            throw CtlException.badArguments("--delete needs a file with a prefix, which --from-prefix names for JSON");
+        }
         setPrefix(RawText.bytes(Objects.requireNonNullElse(options.fromPrefix(), "")));
         JsonDump.Summary summary = JsonDump.read(in, options.maxRequestBytes(), this::add);
         if (summary.partial() && options.delete()) {
@@ -126,9 +130,8 @@ final class ImportFile implements RangeHistory.Keys, Closeable {
                     + " separator too, as in --to-prefix=" + to + "/");
         }
         if (options.delete() && target.isEmpty()) {
-            throw CtlException.badArguments("--delete needs a file with a prefix"
-                    + (hasPrefix ? "" : ", which --from-prefix names for JSON")
-                    + "; with an empty prefix, it would delete all other keys of the cluster");
+            throw CtlException.badArguments(
+                    "--delete needs a file with a prefix; with an empty prefix, it would delete all other keys of the cluster");
         }
     }
 
@@ -143,6 +146,7 @@ final class ImportFile implements RangeHistory.Keys, Closeable {
             throw error("the key would be empty without its prefix");
         }
         if (!hasPrefix) {
+            isOneKey = common == null;
             common = common == null ? key : common;
             int length = 0;
             while (length < Math.min(common.size(), key.size()) && common.byteAt(length) == key.byteAt(length)) {
@@ -164,6 +168,11 @@ final class ImportFile implements RangeHistory.Keys, Closeable {
     /** Returns a prefix of all keys that {@link #next} returns. */
     ByteString prefix() {
         return common == null ? target : common;
+    }
+
+    /** Returns the arguments with which {@code revert} selects the keys. */
+    String describe() {
+        return isOneKey ? "--keys " + Quoted.of(prefix()) : KeyArguments.describe(prefix());
     }
 
     @Override

@@ -90,16 +90,9 @@ final class LogReader {
     /** Returns whether any change of a range is known. It is false if the user may not read the range. */
     boolean hasHistory(KeyRange range) {
         try {
-            LogResponse page;
-            do {
-                page = connection
-                        .historyWithoutDeadline()
-                        .log(LogRequest.newBuilder()
-                                .setRange(message(range))
-                                .setLimit(1)
-                                .build());
-            } while (page.getEntriesCount() == 0 && page.getMore());
-            return page.getEntriesCount() > 0;
+            LogRequest newest =
+                    LogRequest.newBuilder().setRange(message(range)).setLimit(1).build();
+            return connection.historyWithoutDeadline().log(newest).getEntriesCount() > 0;
         } catch (StatusRuntimeException e) {
             if (e.getStatus().getCode() != Status.Code.PERMISSION_DENIED) {
                 throw e;

@@ -16,6 +16,7 @@ import dev.nightjar.ctl.connection.KeyRange;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import dev.nightjar.proto.mvccpb.KeyValue;
+import dev.nightjar.proto.v1.LogRequest;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.util.List;
@@ -108,6 +109,25 @@ final class RangeHistory {
                 throw e;
             }
             return null;
+        }
+    }
+
+    boolean logsChangeAfter(long revision) {
+        return ranges.stream().anyMatch(range -> logsChangeAfter(revision, range));
+    }
+
+    /** Returns whether {@code History.Log} has a change of a range after a revision. It is false on etcd, which has no log. */
+    boolean logsChangeAfter(long revision, KeyRange range) {
+        LogRequest.Builder request =
+                LogRequest.newBuilder().setMinRevision(revision + 1).setLimit(1);
+        request.getRangeBuilder().setKey(range.key()).setRangeEnd(range.end());
+        try {
+            return connection.historyWithoutDeadline().log(request.build()).getEntriesCount() > 0;
+        } catch (StatusRuntimeException e) {
+            if (e.getStatus().getCode() != Status.Code.UNIMPLEMENTED) {
+                throw e;
+            }
+            return false;
         }
     }
 
