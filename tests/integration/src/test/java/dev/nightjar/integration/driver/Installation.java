@@ -9,11 +9,11 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.jar.Attributes;
 import java.util.jar.JarOutputStream;
 import java.util.jar.Manifest;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -81,13 +81,18 @@ public final class Installation {
         return tree;
     }
 
+    /** Refers to the entries through links, because the JVM archives only the classes of relative entries. */
     private static void writeClassPathJar(Path jar, List<Path> classPath) throws IOException {
+        Path links = Files.createDirectory(Path.of(jar + ".d"));
+        List<String> entries = new ArrayList<>();
+        for (Path entry : classPath) {
+            Path link = Files.createSymbolicLink(links.resolve(entries.size() + ".jar"), entry.toAbsolutePath());
+            entries.add(links.getFileName() + "/" + link.getFileName() + (Files.isDirectory(entry) ? "/" : ""));
+        }
         Manifest manifest = new Manifest();
         Attributes attributes = manifest.getMainAttributes();
         attributes.put(Attributes.Name.MANIFEST_VERSION, "1.0");
-        attributes.put(
-                Attributes.Name.CLASS_PATH,
-                classPath.stream().map(entry -> entry.toUri().toString()).collect(Collectors.joining(" ")));
+        attributes.put(Attributes.Name.CLASS_PATH, String.join(" ", entries));
         new JarOutputStream(Files.newOutputStream(jar), manifest).close();
     }
 }

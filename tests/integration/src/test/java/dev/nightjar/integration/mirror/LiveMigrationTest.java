@@ -4,6 +4,7 @@
  */
 package dev.nightjar.integration.mirror;
 
+import static dev.nightjar.integration.guide.Block.block;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -15,13 +16,11 @@ import dev.nightjar.integration.driver.ServerKind;
 import dev.nightjar.integration.driver.ServerUnderTest;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -33,7 +32,9 @@ class LiveMigrationTest {
 
     private static final int INITIAL_KEYS = 20;
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
-    private static final Pattern SHELL_BLOCK = Pattern.compile("```sh\n(.*?)```", Pattern.DOTALL);
+    private static final String MIRROR =
+            block("operating/migration", "make-mirror").text();
+    private static final String COMPARE = block("operating/migration", "cmp").text();
 
     @TempDir
     private Path directory;
@@ -55,7 +56,7 @@ class LiveMigrationTest {
             environment.put("ETCDCTL_COMMAND_TIMEOUT", "60s");
             environment.put("PATH", EtcdBinaries.etcdctl().getParent() + ":" + System.getenv("PATH"));
             source.fill(INITIAL_KEYS, i -> ApiClient.putRequest("key" + i, ByteString.copyFromUtf8("initial")));
-            assertThat(shell(documented("cmp")).exitCode()).isNotZero();
+            assertThat(shell(COMPARE).exitCode()).isNotZero();
 
             Process mirror = startMirror();
             try {
@@ -67,7 +68,7 @@ class LiveMigrationTest {
                 mirror.destroyForcibly();
             }
 
-            Commands.Result comparison = shell(documented("cmp"));
+            Commands.Result comparison = shell(COMPARE);
             assertThat(comparison.output()).as(comparison.errors()).isEqualTo("equal\n");
         }
     }
@@ -82,8 +83,7 @@ class LiveMigrationTest {
     }
 
     private Process startMirror() throws IOException {
-        ProcessBuilder builder =
-                new ProcessBuilder("sh", "-c", "exec " + documented("make-mirror")).redirectErrorStream(true);
+        ProcessBuilder builder = new ProcessBuilder("sh", "-c", "exec " + MIRROR).redirectErrorStream(true);
         builder.environment().putAll(environment);
         Process mirror =
                 builder.redirectOutput(directory.resolve("mirror.log").toFile()).start();
@@ -93,16 +93,5 @@ class LiveMigrationTest {
 
     private Commands.Result shell(String script) {
         return Commands.tryRun(directory, TIMEOUT, List.of("sh", "-c", script), environment);
-    }
-
-    /** Returns the first shell block of the page that contains {@code text}. */
-    private static String documented(String text) throws IOException {
-        return SHELL_BLOCK
-                .matcher(Files.readString(Path.of("../../docs/operating/migration.md")))
-                .results()
-                .map(block -> block.group(1).strip())
-                .filter(block -> block.contains(text))
-                .findFirst()
-                .orElseThrow();
     }
 }
