@@ -92,7 +92,8 @@ final class LogReader {
         try {
             LogRequest newest =
                     LogRequest.newBuilder().setRange(message(range)).setLimit(1).build();
-            return connection.historyWithoutDeadline().log(newest).getEntriesCount() > 0;
+            LogResponse page = connection.historyWithoutDeadline().log(newest);
+            return page.getEntriesCount() > 0 || page.getMore();
         } catch (StatusRuntimeException e) {
             if (e.getStatus().getCode() != Status.Code.PERMISSION_DENIED) {
                 throw e;

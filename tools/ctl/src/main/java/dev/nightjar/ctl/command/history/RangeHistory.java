@@ -17,6 +17,7 @@ import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import dev.nightjar.proto.mvccpb.KeyValue;
 import dev.nightjar.proto.v1.LogRequest;
+import dev.nightjar.proto.v1.LogResponse;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.util.List;
@@ -122,7 +123,8 @@ final class RangeHistory {
                 LogRequest.newBuilder().setMinRevision(revision + 1).setLimit(1);
         request.getRangeBuilder().setKey(range.key()).setRangeEnd(range.end());
         try {
-            return connection.historyWithoutDeadline().log(request.build()).getEntriesCount() > 0;
+            LogResponse page = connection.historyWithoutDeadline().log(request.build());
+            return page.getEntriesCount() > 0 || page.getMore();
         } catch (StatusRuntimeException e) {
             if (e.getStatus().getCode() != Status.Code.UNIMPLEMENTED) {
                 throw e;
