@@ -784,7 +784,9 @@ final class ServerStartup {
                         node.raft.status()),
                 http.debugEndpoints(),
                 node.threads.scrapes);
-        ConsoleHandler console = http.console() ? new ConsoleHandler(node.threads.scrapes) : null;
+        ConsoleHandler console = http.console()
+                ? new ConsoleHandler(node.threads.scrapes, http.listenUrls().isEmpty())
+                : null;
         HttpHandler routes =
                 new ClientHandler(node.state.registries.version()::withPatch, monitoring, debug, gateway, console);
         return AccessController.forClients(config, new CleanPathHandler(routes));

@@ -7,6 +7,7 @@ package dev.nightjar.member.http;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.wire.HttpExchange;
 import dev.nightjar.wire.HttpHandler;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -32,15 +33,23 @@ public final class ConsoleHandler implements HttpHandler {
             + " img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none';"
             + " require-trusted-types-for 'script'; trusted-types lit-html";
 
+    private static final List<String> PROXY_HEADERS =
+            List.of("forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-real-ip");
+
     private final Executor executor;
+    private final boolean servesGrpc;
 
     /** Null until the first request. */
     @GuardedBy("this")
     private @Nullable CompletableFuture<Map<String, ConsoleFile>> files;
 
-    /** @param executor loads the files; a rejection results in status 503 */
-    public ConsoleHandler(Executor executor) {
+    /**
+     * @param executor loads the files; a rejection results in status 503
+     * @param servesGrpc whether the console's listeners also serve gRPC
+     */
+    public ConsoleHandler(Executor executor, boolean servesGrpc) {
         this.executor = executor;
+        this.servesGrpc = servesGrpc;
     }
 
     /** Returns whether a request is for the console. At {@code /}, only browsers are. */
@@ -56,12 +65,20 @@ public final class ConsoleHandler implements HttpHandler {
     @Override
     public void handle(HttpExchange exchange) {
         if (!exchange.path().startsWith(PATH)) {
-            Response.redirect(exchange, PATH).send(exchange);
+            // A relative location also works behind a proxy that adds a path prefix.
+            Response.redirect(exchange, PATH.substring(1)).send(exchange);
             return;
         }
         if (!exchange.method().equals("GET") && !exchange.method().equals("HEAD")) {
             Response.error(405, "Method Not Allowed")
                     .withHeader("Allow", "GET, HEAD")
+                    .send(exchange);
+            return;
+        }
+        if (exchange.path().equals(PATH + "grpc-origin")) {
+            Response.text(200, grpcOrigin(exchange))
+                    .withHeader("Cache-Control", "no-store")
+                    .withHeader("X-Content-Type-Options", "nosniff")
                     .send(exchange);
             return;
         }
@@ -75,6 +92,18 @@ public final class ConsoleHandler implements HttpHandler {
         } catch (RejectedExecutionException e) {
             Response.unavailable().send(exchange);
         }
+    }
+
+    /**
+     * Returns the origin that a request was sent to, or an empty string if a gRPC client could not use it. The console
+     * needs this for the commands that it shows.
+     */
+    private String grpcOrigin(HttpExchange exchange) {
+        String host = exchange.header("host");
+        if (!servesGrpc || host == null || PROXY_HEADERS.stream().anyMatch(name -> exchange.header(name) != null)) {
+            return "";
+        }
+        return (exchange.tlsSession() == null ? "http://" : "https://") + host;
     }
 
     private synchronized CompletableFuture<Map<String, ConsoleFile>> files() {

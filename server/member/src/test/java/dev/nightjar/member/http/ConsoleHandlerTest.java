@@ -92,15 +92,25 @@ class ConsoleHandlerTest {
 
     @Test
     void only_a_browser_is_redirected_from_the_root() {
-        assertThat(get("/", "accept", "text/html,*/*;q=0.8").headers()).containsEntry("Location", "/console/");
+        assertThat(get("/", "accept", "text/html,*/*;q=0.8").headers()).containsEntry("Location", "console/");
         assertThat(get("/").status()).isEqualTo(404);
-        assertThat(get("/console").headers()).containsEntry("Location", "/console/");
+        assertThat(get("/console").headers()).containsEntry("Location", "console/");
+    }
+
+    @Test
+    void origin_is_offered_for_grpc_unless_a_proxy_has_forwarded_the_request() {
+        assertThat(get("/console/grpc-origin", "host", "localhost:1").body())
+                .asString(StandardCharsets.UTF_8)
+                .isEqualTo("http://localhost:1");
+        assertThat(get("/console/grpc-origin", "host", "localhost:1", "x-forwarded-for", "127.0.0.1")
+                        .body())
+                .isEmpty();
     }
 
     @Test
     void files_are_loaded_once_by_the_executor_on_the_first_request() {
         List<Runnable> tasks = new ArrayList<>();
-        ConsoleHandler console = new ConsoleHandler(tasks::add);
+        ConsoleHandler console = new ConsoleHandler(tasks::add, true);
         assertThat(tasks).isEmpty();
         FakeExchange first = new FakeExchange("GET", "/console/");
         FakeExchange second = new FakeExchange("GET", "/console/console.css");
@@ -117,9 +127,11 @@ class ConsoleHandlerTest {
         return get(target, "accept", "*/*");
     }
 
-    private FakeExchange get(String target, String header, String value) {
+    private FakeExchange get(String target, String... headersAndValues) {
         FakeExchange exchange = new FakeExchange("GET", target);
-        exchange.requestHeader(header, value);
+        for (int i = 0; i < headersAndValues.length; i += 2) {
+            exchange.requestHeader(headersAndValues[i], headersAndValues[i + 1]);
+        }
         handler.handle(exchange);
         return exchange;
     }

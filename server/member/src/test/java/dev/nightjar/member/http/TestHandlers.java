@@ -24,6 +24,7 @@ final class TestHandlers {
         return new AccessController(
                 ANY,
                 ANY,
-                new ClientHandler(() -> health.clusterVersion, monitoring, debug, null, new ConsoleHandler(executor)));
+                new ClientHandler(
+                        () -> health.clusterVersion, monitoring, debug, null, new ConsoleHandler(executor, true)));
     }
 }
