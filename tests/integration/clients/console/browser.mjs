@@ -38,6 +38,8 @@ const browser = await chromium.launch({
   args: ['--disable-gpu', '--disable-quic', '--host-resolver-rules=MAP *.test 127.0.0.1'],
 });
 
+const acceptingPages = new WeakSet();
+
 after(async () => {
   await browser.close();
   process.stdin.destroy();
@@ -75,7 +77,7 @@ export function browserTest(name, body, options = {}) {
       if (dialog.type() === 'alert') {
         problems.push(`alert: ${dialog.message()}`);
       }
-      return dialog.dismiss();
+      return acceptingPages.delete(page) ? dialog.accept() : dialog.dismiss();
     });
     page.on('request', (request) => new URL(request.url()).hostname === HOST || problems.push(request.url()));
     page.on('console', (message) => {
@@ -95,6 +97,11 @@ export function browserTest(name, body, options = {}) {
       await context.close();
     }
   });
+}
+
+/** Accepts the next confirmation in a {@link browserTest}. */
+export function acceptNextDialog(page) {
+  acceptingPages.add(page);
 }
 
 /** Calls a method of the JSON gateway, and fails unless it succeeds. */

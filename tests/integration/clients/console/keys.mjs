@@ -6,7 +6,7 @@
 /** @file Tests of the Keys view. Each test has a prefix of its own. */
 
 import assert from 'node:assert/strict';
-import { base64, browserTest, call, put, putAll, remove } from './browser.mjs';
+import { acceptNextDialog, base64, browserTest, call, put, putAll, remove } from './browser.mjs';
 
 const HTML = '<img src=x onerror=alert(1)><script>alert(2)</script>';
 
@@ -118,13 +118,139 @@ browserTest('unsaved_changes_are_not_discarded_without_consent', async (page) =>
   await editor(page).fill('edited');
   await decline(page.getByRole('link', { name: 'Watch', exact: true }));
   await decline(button(page, 'New key'));
+  await decline(button(page, 'Cancel'));
+  await Promise.all([page.waitForEvent('dialog'), editor(page).press('Escape')]);
   assert.equal(await editor(page).inputValue(), 'edited');
+  acceptNextDialog(page);
   await button(page, 'Cancel').click();
+  await shownValue(page, 'stored');
 
   await button(page, 'New key').click();
   await editor(page).fill('new');
   await decline(row(page, '/draft'));
   assert.equal(await editor(page).inputValue(), 'new');
+});
+
+for (const hasNavigationApi of [true, false]) {
+  browserTest(`back_asks_before_it_discards_a_draft (Navigation API: ${hasNavigationApi})`, async (page) => {
+    if (!hasNavigationApi) {
+      await page.addInitScript(() => Object.defineProperty(window, 'navigation', { value: undefined }));
+    }
+    const back = () => Promise.all([page.waitForEvent('dialog'), page.evaluate(() => history.back())]);
+    await page.goto('#/watch');
+    await page.getByRole('link', { name: 'Keys' }).click();
+    await button(page, 'New key').click();
+    await editor(page).fill('draft');
+    await back();
+    await Promise.all([page.waitForEvent('dialog'), row(page, '/draft').click()]);
+    assert.equal(await editor(page).inputValue(), 'draft');
+    assert.match(await page.evaluate(() => location.hash), /^#\/keys$/);
+    acceptNextDialog(page);
+    await back();
+    await editor(page).waitFor({ state: 'detached' });
+  });
+}
+
+/** Clicks a button, and sends the second click of a double click to the one that is offered in response. */
+async function doubleClick(page, first, second) {
+  await first.click();
+  await second.hover();
+  await second.click({ trial: true });
+  const writes = [];
+  page.on('request', (request) => request.url().endsWith('/txn') && writes.push(request));
+  await page.mouse.down({ clickCount: 2 });
+  await page.mouse.up({ clickCount: 2 });
+  await second.click({ trial: true });
+  assert.equal(writes.length, 0);
+}
+
+browserTest('a_double_click_confirms_nothing_that_its_first_click_has_revealed', async (page) => {
+  const dialogButton = (name) => page.getByRole('dialog').getByRole('button', { name, exact: true });
+  const first = await put('/double', '{}');
+  await page.goto('#/keys?key=/double');
+  await button(page, 'Edit').click();
+  await editor(page).fill('{');
+  await put('/double', 'second');
+  await doubleClick(page, button(page, 'Save'), button(page, 'Save anyway'));
+  await doubleClick(page, button(page, 'Save anyway'), button(page, 'Overwrite'));
+  await put('/double', 'third');
+  await doubleClick(page, button(page, 'Overwrite'), button(page, 'Overwrite'));
+  await editor(page).fill('mine');
+  await page.locator('ins', { hasText: 'mine' }).waitFor();
+  assert.equal(await page.locator('del').textContent(), 'third');
+  await save(page, 'Overwrite');
+
+  await button(page, 'Delete').click();
+  await put('/double', 'fourth');
+  await doubleClick(page, dialogButton('Delete'), dialogButton('Delete anyway'));
+  await page.getByRole('dialog').locator('ins', { hasText: 'fourth' }).waitFor();
+
+  await beginRestore(page, '/double', first);
+  await put('/double', 'fifth');
+  await doubleClick(page, dialogButton('Restore'), dialogButton('Restore anyway'));
+  assert.equal((await stored('/double')).value, base64('fifth'));
+});
+
+browserTest('a_conflict_cannot_be_confirmed_at_the_moment_that_it_appears', async (page) => {
+  await page.clock.install();
+  await put('/hasty', '');
+  await page.goto('#/keys?key=/hasty');
+  await button(page, 'Edit').click();
+  await put('/hasty', 'theirs');
+  await page.clock.pauseAt(Date.now() + 60_000);
+  await button(page, 'Save').click();
+  assert.ok(await button(page, 'Overwrite').isDisabled());
+  await page.clock.resume();
+  await save(page, 'Overwrite');
+});
+
+browserTest('a_write_whose_response_was_lost_is_no_conflict', async (page) => {
+  const lose = async (control, fail = (route) => route.abort()) => {
+    await page.route('**/v3/kv/txn', async (route) => {
+      await route.fetch();
+      await fail(route);
+    }, { times: 1 });
+    await control.click();
+    await page.getByText('may or may not have been made').waitFor();
+  };
+  const expectStored = async (value, version) => {
+    const entry = await stored('/lost');
+    assert.deepEqual([atob(entry.value), entry.version], [value, version]);
+  };
+  await page.goto('#/keys');
+  await button(page, 'New key').click();
+  await page.getByRole('textbox', { name: 'Key', exact: true }).fill('/lost');
+  await editor(page).fill('one');
+  await lose(button(page, 'Save'));
+  await save(page);
+  await expectStored('one', '1');
+  const { mod_revision: first } = await stored('/lost');
+
+  await button(page, 'Edit').click();
+  await editor(page).fill('two');
+  await lose(button(page, 'Save'), (route) => route.fulfill({ status: 504, body: 'Gateway Timeout' }));
+  await editor(page).fill('three');
+  await save(page);
+  await expectStored('three', '3');
+
+  await button(page, 'Edit').click();
+  await editor(page).fill('four');
+  await lose(button(page, 'Save'));
+  const theirs = await put('/lost', 'theirs');
+  await button(page, 'Save').click();
+  await page.getByText(`changed at revision ${theirs}. Your earlier attempt may have succeeded`).waitFor();
+  await save(page, 'Overwrite');
+
+  await beginRestore(page, '/lost', first);
+  await lose(button(page, 'Restore'));
+  await restore(page);
+  await expectStored('one', '7');
+
+  await button(page, 'Delete').click();
+  await lose(page.getByRole('dialog').getByRole('button', { name: 'Delete' }));
+  await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click();
+  await page.getByRole('dialog').waitFor({ state: 'detached' });
+  assert.equal(await stored('/lost'), undefined);
 });
 
 browserTest('a_second_edit_starts_from_the_saved_value', async (page) => {
@@ -262,13 +388,29 @@ browserTest('only_a_value_that_is_meant_as_json_or_yaml_is_checked', async (page
     ['YAML', '- a\n- "b', '- a\n- b'],
     ['YAML', '[a, b', '', '/app.yml'],
     ['JSON', '{"a": 1'],
+    ['JSON', '{"a": 1,}'],
+    ['JSON', '{\n  "a": 1,\n}\n'],
+    ['JSON', '{"a": b}'],
+    ['JSON', "{'a': 1}"],
+    ['JSON', '{\xe2\x80\x9ca\xe2\x80\x9d: 1}'],
+    ['JSON', '\xef\xbb\xbf{"a": 1}'],
+    ['JSON', '{\n  // comment\n  "a": 1\n}'],
+    ['JSON', '{a: 1'],
+    ['JSON', '["a", "b",]'],
+    ['JSON', '[1, 2'],
+    ['JSON', '[[{"a": 1},]]'],
+    ['JSON', '{"a": 1}\n{"a": 2,}\n'],
     ['JSON', 'a', '', '/app.json'],
     [null, ''],
     [null, '', config],
     [null, 'a: 1\n---\na: 2\n...\n'],
     [null, 'base: &base {a: 1}\nother:\n  <<: *base\ntext: |\n  a: b: [\n'],
     [null, 'a: !Ref b\nc: !If [d]\ne: !!set {f}\ng: !Empty\nh: 2027-13-45\n? [[i]]\n: j'],
-    [null, '{"a": b}'],
+    [null, '{a: b}'],
+    [null, '{"a": b}', '', '/app.yaml'],
+    [null, '{{ .Name }} is {state}'],
+    [null, '[::1]:2379'],
+    [null, '[2027-01-09] started'],
     [null, '{"a": 1}\n{"a": 2}\n'],
     [null, 'Note: do not deploy: ask Ada first'],
     [null, 'note: do not deploy: ask Ada first', 'note: ask Ada'],

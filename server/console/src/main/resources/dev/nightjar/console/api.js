@@ -17,8 +17,10 @@ import { session } from './session.js';
 export const Code = Object.freeze({
   UNKNOWN: 2,
   INVALID_ARGUMENT: 3,
+  DEADLINE_EXCEEDED: 4,
   PERMISSION_DENIED: 7,
   OUT_OF_RANGE: 11,
+  INTERNAL: 13,
   UNAVAILABLE: 14,
   UNAUTHENTICATED: 16,
 });

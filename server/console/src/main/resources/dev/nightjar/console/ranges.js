@@ -53,7 +53,10 @@ export async function readableRanges(signal) {
   return (await permittedRanges(signal)).readable;
 }
 
-/** Returns the {@link readableRanges} as `readable`, and the same for writing as `writable`. */
+/**
+ * @typedef {{readable: Range[], writable: Range[]}} Permissions
+ * @returns {Promise<Permissions>} the {@link readableRanges}, and the same for writing
+ */
 export async function permittedRanges(signal) {
   const { roles = [] } = session.user ? await call('/v3/auth/user/get', { name: session.user }, signal) : {};
   if (!session.user || roles.includes('root')) {
@@ -65,6 +68,11 @@ export async function permittedRanges(signal) {
     .filter(({ permType = 'READ' }) => permType === access || permType === 'READWRITE')
     .map((permission) => fromApiRange(fromBase64(permission.key), fromBase64(permission.range_end))));
   return { readable: ranges('READ'), writable: ranges('WRITE') };
+}
+
+/** Returns the keys that the user can change. Each change first compares the key, which needs read permission. */
+export function changeableRanges({ readable, writable }) {
+  return readable.flatMap((range) => intersect(writable, range));
 }
 
 function fromApiRange(key, rangeEnd) {

@@ -6,11 +6,58 @@
 /** @file The client of `GET /nightjar/v1/subscribe`. Unlike `EventSource`, it keeps the token out of the URL. */
 
 import { ApiError, Code, request } from './api.js';
+import { delay } from './async.js';
 import { percentEncode } from './bytes.js';
-import { apiRangeEnd } from './ranges.js';
+import { apiRangeEnd, permittedRanges } from './ranges.js';
+import { session } from './session.js';
 
 /** Much longer than the bookmark interval, so that only a dead connection is silent for this long. */
 const IDLE_TIMEOUT_MILLIS = 30_000;
+
+/** The server sends the first response at once, or fails for lack of a quorum before this. */
+const START_TIMEOUT_MILLIS = 10_000;
+
+const PERMISSIONS_POLL_MILLIS = 2000;
+
+/**
+ * Runs a task that follows a subscription, and ends it early, without an error, when the login ends or the user's
+ * permissions change. A stream itself outlives its token, and does not notice a new permission.
+ *
+ * @param {(permissions: import('./ranges.js').Permissions, signal: AbortSignal) => Promise<void>} task
+ * @param {AbortSignal} signal
+ */
+export async function withPermissions(task, signal) {
+  const permissions = await permittedRanges(signal);
+  const ended = new AbortController();
+  const running = AbortSignal.any([signal, ended.signal]);
+  session.addEventListener('change', () => ended.abort(), { signal: running });
+  const check = async () => {
+    // A member that does not respond has changed nothing. The task reports its own failures.
+    const current = await permittedRanges(running).catch(() => permissions);
+    if (JSON.stringify(current) !== JSON.stringify(permissions)) {
+      ended.abort();
+    }
+  };
+  const poll = async () => {
+    while (!running.aborted) {
+      await delay(PERMISSIONS_POLL_MILLIS, running);
+      await check();
+    }
+  };
+  poll();
+  try {
+    await task(permissions, running);
+  } catch (error) {
+    if (error.code === Code.PERMISSION_DENIED) {
+      await check();
+    }
+    if (!ended.signal.aborted) {
+      throw error;
+    }
+  } finally {
+    ended.abort();
+  }
+}
 
 /**
  * Yields the `SubscribeResponse` messages for some ranges or patterns. Leaving the loop closes the connection.
@@ -30,12 +77,15 @@ export async function* subscribe(selections, options, signal) {
   const connection = new AbortController();
   const close = () => connection.abort();
   document.addEventListener('visibilitychange', () => document.hidden && close(), { signal: connection.signal });
-  let idleTimer;
+  let message = 'The connection was lost.';
+  let idleTimer = setTimeout(() => {
+    message = 'No events arrive. A proxy may be buffering them, or the server is not responding.';
+    close();
+  }, START_TIMEOUT_MILLIS);
   try {
     const response = await request(`/nightjar/v1/subscribe?${query}`, {
       signal: AbortSignal.any([signal, connection.signal]),
     });
-    idleTimer = setTimeout(close, IDLE_TIMEOUT_MILLIS);
     for await (const { type, data } of readEvents(response.body)) {
       clearTimeout(idleTimer);
       idleTimer = setTimeout(close, IDLE_TIMEOUT_MILLIS);
@@ -49,7 +99,7 @@ export async function* subscribe(selections, options, signal) {
       throw cause;
     }
     if (!document.hidden) {
-      throw new ApiError({ code: Code.UNAVAILABLE, message: 'The connection was lost.' }, { cause });
+      throw new ApiError({ code: Code.UNAVAILABLE, message }, { cause });
     }
   } finally {
     clearTimeout(idleTimer);

@@ -63,6 +63,29 @@ export function warningNotice(text) {
   return html`<p class="notice warning" role="alert">${icon('alert')}<span>${text}</span></p>`;
 }
 
+/** The state of a view's subscription. It is connected from its first response until it ends. */
+export function streamStatus(isConnected, error) {
+  if (error) {
+    const text = error.code === Code.PERMISSION_DENIED ? 'Permission denied' : 'Reconnecting';
+    return html`<span class="dot warning" title=${error.message}>${text}</span>`;
+  }
+  return isConnected ? html`<span class="dot ok">Live</span>` : html`<span class="dot">Connecting</span>`;
+}
+
+/**
+ * A click listener for the container of buttons that confirm a write. It drops the second click of a double click,
+ * which could confirm something that the first has only just revealed.
+ */
+export const ignoreDoubleClick = {
+  capture: true,
+  handleEvent(event) {
+    if (event.detail > 1) {
+      event.preventDefault();
+      event.stopPropagation();
+    }
+  },
+};
+
 /** A row of buttons that selects one of several names. */
 export function segmented(label, names, selected, onSelect) {
   return html`<div class="segmented" role="group" aria-label=${label}>

@@ -5,19 +5,23 @@
 
 /** @file The confirmation of a deletion. */
 
+import { delay } from '../async.js';
 import { abbreviate } from '../bytes.js';
 import { html } from '../lib/lit-html.js';
 import { session } from '../session.js';
-import { deleteIfUnchanged } from '../store.js';
 import { View } from '../view.js';
-import { errorNotice, warningNotice } from '../widgets.js';
+import { errorNotice, ignoreDoubleClick, warningNotice } from '../widgets.js';
+import { renderDiff } from './diff.js';
+import { CONFLICT_DELAY_MILLIS, KeyWriter } from './key-writer.js';
 
 /** Dispatches `dialog-closed`. */
 class DeleteDialog extends View {
   /** @type {import('../store.js').Entry} the entry to delete; set before the element is connected */
   entry;
 
-  /** The newer entry that the last attempt found. */
+  #writer = new KeyWriter();
+
+  /** The newer entry that the last attempt found, as `current`, with a `reason` and a `diff`. */
   #conflict;
   #busy = false;
   #error;
@@ -29,18 +33,19 @@ class DeleteDialog extends View {
   }
 
   async #delete() {
-    if (this.#busy) {
-      return;
-    }
     this.#busy = true;
+    this.#error = undefined;
+    this.update();
     try {
-      const { current } = await deleteIfUnchanged(this.#conflict ?? this.entry, this.signal);
-      if (!current) {
+      const { succeeded, current } = await this.#writer.delete(this.#conflict?.current ?? this.entry, this.signal);
+      if (succeeded) {
         this.#close();
         return;
       }
-      this.#conflict = current;
-      this.#error = undefined;
+      const reason = this.#writer.describeConflict(current);
+      this.#conflict = { current, reason, diff: await renderDiff(this.entry.value, current.value) };
+      this.update();
+      await delay(CONFLICT_DELAY_MILLIS, this.signal);
     } catch (error) {
       this.#error = error;
     }
@@ -57,13 +62,14 @@ class DeleteDialog extends View {
       <dialog class="card" aria-labelledby="delete-title" @close=${() => this.emit('dialog-closed')}>
         <h1 id="delete-title">Delete this key?</h1>
         <p class="bytes">${abbreviate(this.entry.key)}</p>
-        ${this.#conflict
-          ? warningNotice(`Not deleted: the key was changed at revision ${this.#conflict.modRevision}.`) : ''}
+        ${this.#conflict ? [warningNotice(`Not deleted: ${this.#conflict.reason}`), this.#conflict.diff] : ''}
         ${errorNotice(this.#error)}
-        <div class="toolbar">
+        <div class="toolbar" @click=${ignoreDoubleClick}>
           <span class="spacer"></span>
           <button autofocus @click=${this.#close}>Cancel</button>
-          <button class="primary danger" @click=${this.#delete}>${this.#conflict ? 'Delete anyway' : 'Delete'}</button>
+          <button class="primary danger" ?disabled=${this.#busy} @click=${this.#delete}>
+            ${this.#conflict ? 'Delete anyway' : 'Delete'}
+          </button>
         </div>
       </dialog>`;
   }

@@ -10,6 +10,7 @@ import './key-editor.js';
 import './key-history.js';
 import './restore-dialog.js';
 import './value-viewer.js';
+import { Code } from '../api.js';
 import { abbreviate } from '../bytes.js';
 import { formatSize } from '../format.js';
 import { keyed } from '../lib/directives/keyed.js';
@@ -32,6 +33,7 @@ class KeyDetail extends View {
   at;
   revision;
 
+  #readOnly = true;
   #query;
   #tab = 'Value';
 
@@ -39,6 +41,12 @@ class KeyDetail extends View {
    * @type {{action: 'edit' | 'delete' | 'restore', entry: ?import('../store.js').Entry, readAt?: bigint} | undefined}
    */
   #change;
+
+  /** @param {boolean} readOnly whether the user's roles forbid changing the key */
+  set readOnly(readOnly) {
+    this.#readOnly = readOnly;
+    this.update();
+  }
 
   start() {
     const read = (signal) => get(this.key, { revision: this.revision }, signal);
@@ -76,12 +84,14 @@ class KeyDetail extends View {
   }
 
   render() {
-    const { value: entry, error } = this.#query;
+    const { value, error } = this.#query;
+    const isEditing = this.#change?.action === 'edit';
+    const entry = error?.code === Code.PERMISSION_DENIED && !isEditing ? undefined : value;
     return html`
       <a class="back" href=${href('keys', { at: this.at })}>← All keys</a>
       <header>
         <h1 class="bytes">${abbreviate(this.key, MAX_TITLE_BYTES)}</h1>
-        ${entry === undefined || this.at || this.#change?.action === 'edit' ? '' : this.#actions(entry)}
+        ${entry === undefined || this.at || isEditing ? '' : this.#actions(entry)}
       </header>
       ${entry === undefined ? (error ? errorState(error) : loadingState()) : this.#content(entry, error)}
       ${this.#change?.action === 'delete'
@@ -92,6 +102,9 @@ class KeyDetail extends View {
   }
 
   #actions(entry) {
+    if (this.#readOnly) {
+      return html`<span class="badge" title="Your roles do not allow changing this key.">Read-only</span>`;
+    }
     return html`
       <div class="toolbar">
         <button aria-keyshortcuts="e" @click=${() => this.#begin('edit')}>${entry ? 'Edit' : 'Create'}</button>
@@ -116,7 +129,7 @@ class KeyDetail extends View {
     return html`
       <div class="tabs">${tab('Value', 'v')}${tab('History', 'h')}</div>
       ${this.#tab === 'History'
-        ? html`<key-history .key=${this.key} .maxRevision=${this.revision}
+        ? html`<key-history .key=${this.key} .maxRevision=${this.revision} .readOnly=${this.#readOnly}
                             .modRevision=${this.at ? undefined : entry?.modRevision ?? 0n}
                             @restore-requested=${({ detail }) => this.#begin('restore', detail)}></key-history>`
         : valueOf(entry, this.at)}`;

@@ -5,13 +5,20 @@
 
 /** @file The form that creates a key or changes its value, with compare-and-swap. */
 
+import { delay } from '../async.js';
 import { escapeBytes, fromHex, fromText, INVISIBLE, toHex, toText, unescapeBytes } from '../bytes.js';
 import { html } from '../lib/lit-html.js';
-import { putIfUnchanged } from '../store.js';
 import { View } from '../view.js';
-import { errorNotice, segmented, warningNotice } from '../widgets.js';
+import { errorNotice, ignoreDoubleClick, segmented, warningNotice } from '../widgets.js';
 import { renderDiff } from './diff.js';
+import { confirmDiscard } from './draft.js';
+import { CONFLICT_DELAY_MILLIS, KeyWriter } from './key-writer.js';
 import { syntaxError } from './syntax.js';
+
+export { confirmDiscard };
+
+/** The pause in typing after which the diff of a conflict is computed again. */
+const DIFF_DELAY_MILLIS = 300;
 
 /** The notations in which a value can be edited. `format` returns null if the notation would corrupt the value. */
 const NOTATIONS = {
@@ -34,11 +41,6 @@ function toEditableText(bytes) {
   return text === null || INVISIBLE.test(text.replace(/[\n\t]/g, '')) ? null : text;
 }
 
-/** Returns whether the open editor, if any, may be removed. Asks the user if it has unsaved changes. */
-export function confirmDiscard() {
-  return !document.querySelector('key-editor')?.isDirty || confirm('Discard your unsaved changes?');
-}
-
 /** Dispatches `editor-closed`, with the key as its detail if it was written. */
 class KeyEditor extends View {
   /** The key to write. If undefined, the user enters it, starting from `suggestedKey`. */
@@ -48,14 +50,16 @@ class KeyEditor extends View {
   /** @type {?import('../store.js').Entry} the entry that the edit is based on, or null to create the key */
   expected = null;
 
+  #writer = new KeyWriter();
   #notation;
   #initialText;
   #dirty = false;
   #busy = false;
   #error;
 
-  /** @type {{key: string, current: ?import('../store.js').Entry, diff: unknown} | undefined} */
+  /** @type {{current: ?import('../store.js').Entry, reason: string, diff: unknown} | undefined} */
   #conflict;
+  #diffTimer;
 
   /** @type {{value: string, error: object, overwrite: boolean} | undefined} a save that awaits confirmation */
   #invalid;
@@ -67,19 +71,15 @@ class KeyEditor extends View {
     const value = this.expected?.value ?? '';
     this.#notation = toEditableText(value) === null ? 'Escaped' : 'Text';
     this.#initialText = NOTATIONS[this.#notation].format(value);
-    const { signal } = this;
-    addEventListener('beforeunload', (event) => this.#dirty && event.preventDefault(), { signal });
-    // Older browsers lack the Navigation API, and leave without asking.
-    window.navigation?.addEventListener('navigate', (event) => this.#confirmLeaving(event), { signal });
   }
 
   get isDirty() {
     return this.#dirty;
   }
 
-  #confirmLeaving(event) {
-    if (event.hashChange && event.cancelable && !confirmDiscard()) {
-      event.preventDefault();
+  #cancel() {
+    if (confirmDiscard()) {
+      this.#close();
     }
   }
 
@@ -123,7 +123,7 @@ class KeyEditor extends View {
     try {
       const key = this.key ?? unescapeBytes(this.querySelector('input').value);
       const value = this.#draft();
-      const expected = overwrite && key === this.#conflict.key ? this.#conflict.current : this.expected;
+      const expected = overwrite ? this.#conflict.current : this.expected;
       const error = value === this.#confirmedValue ? null : syntaxError(key, expected?.value ?? '', value);
       if (error) {
         this.#invalid = { value, error, overwrite };
@@ -138,11 +138,26 @@ class KeyEditor extends View {
   }
 
   async #write(key, value, expected) {
-    const { succeeded, current } = await putIfUnchanged(key, value, expected, this.signal);
+    const { succeeded, current } = await this.#writer.put(key, value, expected, this.signal);
     if (succeeded) {
       this.#close(key);
     } else {
-      this.#conflict = { key, current, diff: current && await renderDiff(current.value, value) };
+      const reason = this.#writer.describeConflict(current, { isNew: !expected });
+      this.#conflict = { current, reason, diff: current && await renderDiff(current.value, value) };
+      this.update();
+      await delay(CONFLICT_DELAY_MILLIS, this.signal);
+    }
+  }
+
+  async #updateDiff() {
+    const conflict = this.#conflict;
+    if (conflict?.current) {
+      try {
+        conflict.diff = await renderDiff(conflict.current.value, this.#draft());
+      } catch (error) {
+        conflict.diff = errorNotice(error);
+      }
+      this.update();
     }
   }
 
@@ -151,9 +166,14 @@ class KeyEditor extends View {
     this.#save(this.#invalid.overwrite);
   }
 
-  #onInput() {
+  #onInput({ target }) {
     this.#dirty = true;
     this.#invalid = undefined;
+    if (target.matches('input')) { // another key
+      this.#conflict = undefined;
+    }
+    clearTimeout(this.#diffTimer);
+    this.#diffTimer = setTimeout(() => this.#updateDiff(), DIFF_DELAY_MILLIS);
     this.update();
   }
 
@@ -167,8 +187,8 @@ class KeyEditor extends View {
   #onKeyDown(event) {
     if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) {
       event.currentTarget.requestSubmit();
-    } else if (event.key === 'Escape' && !this.#dirty) {
-      this.#close();
+    } else if (event.key === 'Escape' && !event.isComposing) {
+      this.#cancel();
     }
   }
 
@@ -176,35 +196,30 @@ class KeyEditor extends View {
     return html`
       <form @submit=${this.#onSubmit} @keydown=${this.#onKeyDown} @input=${this.#onInput}>
         ${this.key === undefined ? html`
-          <label>Key <input class="mono" value=${escapeBytes(this.suggestedKey)} spellcheck="false" required></label>`
-          : ''}
+          <label>
+            Key
+            <input class="mono" value=${escapeBytes(this.suggestedKey)} spellcheck="false" required ?readonly=${this.#busy}>
+          </label>` : ''}
         <div class="toolbar">
           ${segmented('Notation', Object.keys(NOTATIONS), this.#notation, (name) => this.#switchNotation(name))}
           <span class="muted">${NOTATIONS[this.#notation].hint}</span>
         </div>
-        <textarea class="mono" aria-label="Value" spellcheck="false" .value=${this.#initialText}></textarea>
+        <textarea class="mono" aria-label="Value" spellcheck="false" .value=${this.#initialText}
+                  ?readonly=${this.#busy}></textarea>
         ${errorNotice(this.#error)}
-        ${this.#conflict ? this.#conflictNotice(this.#conflict) : ''}
+        ${this.#conflict ? warningNotice(`Not saved: ${this.#conflict.reason}`) : ''}
         ${this.#invalid ? syntaxNotice(this.#invalid.error) : ''}
-        <div class="toolbar">
+        <div class="toolbar" @click=${ignoreDoubleClick}>
           <button class="primary" ?hidden=${this.#conflict && this.key} ?disabled=${this.#busy}>Save</button>
           ${this.#conflict ? html`
             <button type="button" class="primary danger" ?disabled=${this.#busy} @click=${() => this.#save(true)}>
               ${this.#conflict.current ? 'Overwrite' : 'Create again'}
             </button>` : ''}
           ${this.#invalid ? html`<button type="button" @click=${this.#saveInvalid}>Save anyway</button>` : ''}
-          <button type="button" @click=${() => this.#close()}>Cancel</button>
+          <button type="button" @click=${this.#cancel}>Cancel</button>
         </div>
         ${this.#conflict?.diff ? html`<h2>How your value differs from the stored one</h2>${this.#conflict.diff}` : ''}
       </form>`;
-  }
-
-  #conflictNotice({ current }) {
-    let reason = 'the key has been deleted';
-    if (current) {
-      reason = this.expected ? `the key was changed at revision ${current.modRevision}` : 'the key already exists';
-    }
-    return warningNotice(`Not saved: ${reason}.`);
   }
 }
 

@@ -26,6 +26,7 @@ class KeyHistory extends View {
   /** The newest revision to list, if there is a limit; set before the element is connected. */
   maxRevision;
 
+  #readOnly = true;
   #currentModRevision;
   #listedModRevision;
   #source;
@@ -50,6 +51,12 @@ class KeyHistory extends View {
   /** @param {bigint | undefined} revision the key's current revision if known, and 0 if it does not exist */
   set modRevision(revision) {
     this.#currentModRevision = revision;
+    this.update();
+  }
+
+  /** @param {boolean} readOnly whether the user's roles forbid a restore */
+  set readOnly(readOnly) {
+    this.#readOnly = readOnly;
     this.update();
   }
 
@@ -167,7 +174,7 @@ class KeyHistory extends View {
       <div class="toolbar">
         ${this.#baseSelector(selection)}
         <span class="spacer"></span>
-        ${version > 0n && revision !== this.#currentModRevision
+        ${!this.#readOnly && version > 0n && revision !== this.#currentModRevision
           ? html`<button @click=${() => this.emit('restore-requested', readAt)}>Restore this version</button>` : ''}
       </div>`;
   }

@@ -11,19 +11,20 @@
  */
 
 import './key-detail.js';
+import './key-editor.js';
 import './key-tree.js';
 import { fromBase64, unescapeBytes } from '../bytes.js';
 import { plural } from '../format.js';
 import { keyed } from '../lib/directives/keyed.js';
 import { html } from '../lib/lit-html.js';
-import { covers, prefixRange, readableRanges } from '../ranges.js';
+import { changeableRanges, covers, keyRange, permittedRanges, prefixRange } from '../ranges.js';
 import { currentRoute, href } from '../router.js';
 import { countKeys, currentRevision } from '../store.js';
-import { subscribe } from '../subscription.js';
+import { subscribe, withPermissions } from '../subscription.js';
 import { View } from '../view.js';
-import { emptyState, errorState, icon, loadingState } from '../widgets.js';
+import { emptyState, errorNotice, errorState, icon, loadingState, streamStatus } from '../widgets.js';
+import { confirmDiscard } from './draft.js';
 import { Folder } from './folder.js';
-import { confirmDiscard } from './key-editor.js';
 import { LiveQuery } from './live-query.js';
 import { findRevision, pastNotice, timeForm } from './past.js';
 import { Search } from './search.js';
@@ -36,6 +37,10 @@ const MAX_EVENTS_PER_SECOND = 2000;
 class KeysView extends View {
   /** @type {import('../ranges.js').Range[] | undefined} the keys that the user may read */
   #scope;
+
+  /** The keys that the user may also change. */
+  #changeable = [];
+  #connected = false;
   #context = { scope: () => this.#scope, onChange: () => this.update() };
   #root;
   #total;
@@ -47,7 +52,7 @@ class KeysView extends View {
   /** The selected time, or empty for the current keys. */
   #at;
 
-  /** The result of {@link findRevision} for that time. */
+  /** The `revision` of that time and the JSON of the `permissions` that it is read with, or a `problem`. */
   #past = {};
 
   /** Aborted when the time changes. */
@@ -84,21 +89,36 @@ class KeysView extends View {
    */
   async #findPast(signal) {
     const past = await findRevision(this.#at, signal);
+    const permissions = await permittedRanges(signal);
+    signal.throwIfAborted();
+    this.#changeable = changeableRanges(permissions);
     const shown = this.#past.revision;
     const isPinned = Date.parse(this.#at) > Date.now() && shown >= past.oldest;
     if (past.problem) {
       this.#past = past;
       this.#dropTree();
-    } else if (past.revision !== shown && !isPinned) {
-      this.#scope = (await readableRanges(signal)).map((range) => ({ ...range, revision: past.revision }));
-      this.#past = past;
+      return;
+    }
+    const { revision } = isPinned ? this.#past : past;
+    if (revision !== shown || JSON.stringify(permissions) !== this.#past.permissions) {
+      this.#scope = permissions.readable.map((range) => ({ ...range, revision }));
+      this.#past = { revision, permissions: JSON.stringify(permissions) };
       this.#reload();
     }
   }
 
   /** Reads everything visible again, and then follows the changes until that has to be repeated. */
   async #follow(signal) {
-    this.#scope = await readableRanges(signal);
+    try {
+      await withPermissions((permissions, running) => this.#receive(permissions, running), signal);
+    } finally {
+      this.#connected = false;
+    }
+  }
+
+  async #receive(permissions, signal) {
+    this.#scope = permissions.readable;
+    this.#changeable = changeableRanges(permissions);
     const revision = this.#scope.length > 0 ? await currentRevision(this.#scope[0].start, signal) : null;
     this.#reload();
     if (revision === null) {
@@ -115,7 +135,8 @@ class KeysView extends View {
         return;
       }
       changes?.events.forEach((event) => this.#onEvent(event));
-      if (this.error) {
+      if (!this.#connected) {
+        this.#connected = true;
         this.error = undefined;
         this.update();
       }
@@ -165,12 +186,9 @@ class KeysView extends View {
 
   #select(key) {
     const target = href('keys', { key, at: this.#at });
-    if (location.hash === target && this.#creating && !confirmDiscard()) {
-      return;
-    }
-    location.hash = target;
-    // An editor with unsaved changes can cancel the navigation.
-    if (location.hash === target) {
+    if (location.hash !== target) {
+      location.hash = target;
+    } else if (!this.#creating || confirmDiscard()) {
       this.#showRoute();
     }
   }
@@ -224,11 +242,13 @@ class KeysView extends View {
                    spellcheck="false" ?disabled=${!this.#root} @input=${this.#startSearch}
                    @keydown=${this.#onSearchKeyDown}>
           </label>
-          <button aria-keyshortcuts="n" ?disabled=${!this.#root || this.#at} @click=${this.#onNewKey}>
+          <button aria-keyshortcuts="n" ?hidden=${this.#root && this.#changeable.length === 0}
+                  ?disabled=${!this.#root || this.#at} @click=${this.#onNewKey}>
             ${icon('plus')} New key
           </button>
         </div>
         ${timeForm(this.#at)}
+        ${this.#root ? errorNotice(this.error) : ''}
         ${this.#tree()}
         ${this.#root ? this.#footer() : ''}
       </aside>
@@ -241,9 +261,7 @@ class KeysView extends View {
         <span>${this.#total.value === undefined ? '' : plural(this.#total.value, 'key')}</span>
         ${covers(this.#scope, prefixRange('')) ? '' : html`<span class="badge">Limited by your roles</span>`}
         <span class="spacer"></span>
-        <span class="dot ${this.error ? 'warning' : 'ok'}" title=${this.error?.message ?? ''} ?hidden=${this.#at}>
-          ${this.error ? 'Reconnecting' : 'Live'}
-        </span>
+        ${this.#at || this.#scope.length === 0 ? '' : streamStatus(this.#connected, this.error)}
       </footer>`;
   }
 
@@ -281,7 +299,7 @@ class KeysView extends View {
     return key
       ? keyed(`${revision} ${key}`, html`
         <key-detail class="detail" .key=${key} .revision=${revision} .at=${this.#at}
-                    @detail-idle=${this.#focusTree}></key-detail>`)
+                    .readOnly=${!covers(this.#changeable, keyRange(key))} @detail-idle=${this.#focusTree}></key-detail>`)
       : emptyState('key', 'No key selected', 'Select a key to see its value and history. Press ? for shortcuts.');
   }
 }

@@ -5,14 +5,16 @@
 
 /** @file The confirmation before an earlier version of a key is written again. */
 
+import { delay } from '../async.js';
 import { abbreviate } from '../bytes.js';
 import { describeEncryption, isKubernetes } from '../kubernetes/objects.js';
 import { html } from '../lib/lit-html.js';
 import { session } from '../session.js';
-import { get, putIfUnchanged } from '../store.js';
+import { get } from '../store.js';
 import { View } from '../view.js';
-import { errorNotice, loadingState, warningNotice } from '../widgets.js';
+import { errorNotice, ignoreDoubleClick, loadingState, warningNotice } from '../widgets.js';
 import { renderDiff } from './diff.js';
+import { CONFLICT_DELAY_MILLIS, KeyWriter } from './key-writer.js';
 import { syntaxError } from './syntax.js';
 
 /** Dispatches `dialog-closed`, with the key as its detail if it was written. */
@@ -23,7 +25,10 @@ class RestoreDialog extends View {
 
   /** What the dialog shows. The write compares with `current`, so it replaces only what the user has seen. */
   #plan;
-  #hasConflict = false;
+  #writer = new KeyWriter();
+
+  /** Why the last attempt wrote nothing. */
+  #conflict;
   #busy = false;
   #written = false;
   #error;
@@ -63,20 +68,15 @@ class RestoreDialog extends View {
 
   async #restore() {
     const { old, current } = this.#plan;
-    const result = await putIfUnchanged(this.key, old.value, current, this.signal);
+    const result = await this.#writer.put(this.key, old.value, current, this.signal);
     if (result.succeeded) {
       this.#written = true;
       this.#close();
     } else {
       await this.#makePlan(old, result.current);
-      this.#hasConflict = true;
-    }
-  }
-
-  /** Ignores the second click of a double click, which could confirm a plan that has only just appeared. */
-  #onConfirm({ detail: clicks }) {
-    if (clicks <= 1) {
-      this.#run(() => this.#restore());
+      this.#conflict = this.#writer.describeConflict(result.current);
+      this.update();
+      await delay(CONFLICT_DELAY_MILLIS, this.signal);
     }
   }
 
@@ -94,11 +94,12 @@ class RestoreDialog extends View {
         ${plan ? this.#describe(plan) : ''}
         ${!plan && this.#busy ? loadingState() : ''}
         ${errorNotice(this.#error)}
-        <div class="toolbar">
+        <div class="toolbar" @click=${ignoreDoubleClick}>
           <span class="spacer"></span>
           <button autofocus @click=${this.#close}>Cancel</button>
-          <button class="primary" ?disabled=${!plan || this.#busy || leaseObstacle(plan) !== null} @click=${this.#onConfirm}>
-            Restore${this.#hasConflict ? ' anyway' : ''}
+          <button class="primary" ?disabled=${!plan || this.#busy || leaseObstacle(plan) !== null}
+                  @click=${() => this.#run(() => this.#restore())}>
+            Restore${this.#conflict ? ' anyway' : ''}
           </button>
         </div>
       </dialog>`;
@@ -110,10 +111,9 @@ class RestoreDialog extends View {
     if (obstacle) {
       return html`${diff} ${warningNotice(`${obstacle} A restore could break a lock or a registration.`)}`;
     }
-    const change = current ? `was changed at revision ${current.modRevision}` : 'has been deleted';
     const invalid = syntaxError(this.key, current?.value ?? '', old.value);
     const warnings = [
-      this.#hasConflict && `Not restored: the key ${change}.`,
+      this.#conflict && `Not restored: ${this.#conflict}`,
       invalid && `This version is not valid ${invalid.format}. ${invalid.detail}.`,
       (isKubernetes(old.value) || describeEncryption(old.value))
         && 'A restore bypasses the validation and admission control of Kubernetes.',

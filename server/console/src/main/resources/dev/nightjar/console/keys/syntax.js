@@ -23,6 +23,12 @@ const PARSER_LIMITS = /^(nested arrays are not supported|nesting exceeded)/;
 
 const OTHER_EXTENSIONS = /\.(conf|env|ini|md|properties|toml|txt)$/i;
 
+/** An object that starts with a quote or a comment, or an array that starts with a value, unlike `[section]`. */
+const JSON_START = /^\s*(\{\s*(["'“‘]|\/[/*])|\[[\s[]*(["'“‘{]|(-?\d[\d.]*|true|false|null)\s*(,|$)))/;
+
+/** An object whose first name has no quotes. It may be a YAML mapping in braces. */
+const BARE_NAME_START = /^\s*\{\s*[\w-]+\s*:/;
+
 /** A line with `name: value` or `- item`. */
 const YAML_LINE = /^\s*(-|[\w"'./-]+:)(\s|$)/;
 
@@ -53,9 +59,9 @@ export function syntaxError(key, before, after) {
   if (/\.ya?ml$/i.test(key) || looksLikeYaml(text) || (isYaml(toText(before) ?? '') && hasYamlLine(text))) {
     return found('YAML', yamlError(text));
   }
-  // Neither a YAML mapping in braces nor a JSON object on each line is a mistake.
-  const isBrokenObject = /^\s*\{\s*"/.test(text) && jsonError(after.trimStart().split('\n', 1)[0]) && yamlError(text);
-  return isBrokenObject ? found('JSON', jsonError(after)) : null;
+  const isJsonLines = () => after.split('\n').every((line) => line.trim() === '' || jsonError(line) === null);
+  const looksLikeJson = JSON_START.test(text) || (BARE_NAME_START.test(text) && yamlError(text));
+  return looksLikeJson && !isJsonLines() ? found('JSON', jsonError(after)) : null;
 }
 
 /** Returns the lines without the empty ones, comments, directives and document markers. */

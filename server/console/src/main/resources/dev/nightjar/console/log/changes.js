@@ -124,6 +124,15 @@ export async function hasChangedAfter(ranges, revision, signal) {
   return !(await merge(sources).next()).done;
 }
 
+/** Returns the compacted revision, or 0. The request has to name a range that the user may read. */
+export async function compactedRevision(range, signal) {
+  let compacted;
+  await entriesOf(range, 1n, 1n, (response) => {
+    compacted = BigInt(response.compact_revision ?? 0);
+  }, signal).next();
+  return compacted;
+}
+
 /** Returns the `LogEntry` of a change to a range in one revision, or undefined if there is none or it was compacted. */
 export async function entryAt(range, revision, signal) {
   return (await entriesOf(range, revision, revision, () => {}, signal).next()).value;

@@ -6,12 +6,14 @@
 /** @file The state of the Watch view: the latest events of a prefix or pattern, and the token with which to resume. */
 
 import { ApiError, Code } from '../api.js';
-import { abbreviate, fromHex } from '../bytes.js';
+import { abbreviate, escapeBytes, fromHex } from '../bytes.js';
 import { kubernetesPreview, loadSchemaFor } from '../kubernetes/objects.js';
-import { covers, intersect, permittedRanges, prefixRange } from '../ranges.js';
+import { compactedRevision } from '../log/changes.js';
+import { covers, intersect, prefixRange } from '../ranges.js';
 import { keyHref } from '../router.js';
+import { session } from '../session.js';
 import { currentRevision, toEntry } from '../store.js';
-import { subscribe } from '../subscription.js';
+import { subscribe, withPermissions } from '../subscription.js';
 
 /**
  * @typedef {object} EventRow an event, abbreviated so that its size is bounded
@@ -27,7 +29,34 @@ import { subscribe } from '../subscription.js';
 
 export const MAX_ROWS = 500;
 
-export class Tail {
+const MAX_TAILS = 10;
+
+/** The tails that the user has visited, least recent first. They outlive the view, so that Back continues them. */
+const tails = new Map();
+let owner = session.user;
+
+session.addEventListener('change', () => {
+  if (session.user !== owner) {
+    owner = session.user;
+    tails.clear();
+  }
+});
+
+/** Returns the tail of a prefix or pattern as it was left, or a new one. */
+export function tailOf(keys) {
+  const id = JSON.stringify(keys);
+  const tail = tails.get(id) ?? new Tail(keys);
+  tails.delete(id);
+  tails.set(id, tail);
+  if (tails.size > MAX_TAILS) {
+    tails.delete(tails.keys().next().value);
+  }
+  return tail;
+}
+
+class Tail {
+  isPaused = false;
+
   /** @type {(EventRow | {gap: string})[]} oldest first; a gap describes lost events */
   rows = [];
 
@@ -44,6 +73,9 @@ export class Tail {
   revision;
 
   #resumeToken = '';
+
+  /** The JSON of the ranges that the token is for. */
+  #subscribed;
 
   /** @param {{prefix: string, pattern: string}} keys byte strings; a pattern that is not empty replaces the prefix */
   constructor({ prefix, pattern }) {
@@ -64,17 +96,41 @@ export class Tail {
    * @param {() => void} onResponse called after each response
    * @param {AbortSignal} signal
    */
-  async follow(onResponse, signal) {
-    const { readable, writable } = await permittedRanges(signal);
-    // A pattern cannot be limited to the readable ranges, so the server decides on it as a whole.
-    const ranges = this.pattern ? [prefixRange(this.prefix)] : intersect(readable, prefixRange(this.prefix));
-    if (ranges.length === 0 || readable.length === 0) {
-      throw new ApiError({ code: Code.PERMISSION_DENIED, message: 'Your roles do not allow reading this prefix.' });
-    }
-    this.isPartial = !this.pattern && !covers(readable, prefixRange(this.prefix));
-    this.authorsHidden = !ranges.every((range) => covers(writable, range));
-    this.revision ??= await currentRevision(readable[0].start, signal);
+  follow(onResponse, signal) {
+    return withPermissions(async (permissions, running) => {
+      const ranges = this.#permit(permissions);
+      this.revision ??= await currentRevision(ranges[0].start, running);
+      while (await this.#receive(ranges, onResponse, running) === 'COMPACTED') {
+        await this.#skipCompacted(ranges[0], running);
+      }
+    }, signal);
+  }
 
+  /** Returns the ranges that may be watched. A denied request is never sent, because it would go to the audit log. */
+  #permit({ readable, writable }) {
+    const ranges = intersect(readable, prefixRange(this.prefix));
+    const isWhole = covers(readable, prefixRange(this.prefix));
+    // A pattern cannot be limited to the readable ranges.
+    if (this.pattern ? !isWhole : ranges.length === 0) {
+      const needed = this.prefix ? `all keys that start with ${escapeBytes(this.prefix)}` : 'all keys';
+      const message = this.pattern
+        ? `This pattern needs read permission for ${needed}.`
+        : 'Your roles do not allow reading this prefix.';
+      throw new ApiError({ code: Code.PERMISSION_DENIED, message });
+    }
+    this.isPartial = !isWhole;
+    this.authorsHidden = !ranges.every((range) => covers(writable, range));
+    const subscribed = JSON.stringify(ranges);
+    if (this.#subscribed && this.#subscribed !== subscribed && this.revision) {
+      this.#continueAfter(this.revision,
+        `Your roles have changed. After revision ${this.revision}, the list has the keys that you may read now.`);
+    }
+    this.#subscribed = subscribed;
+    return ranges;
+  }
+
+  /** @returns {Promise<'COMPACTED' | undefined>} why the stream has ended, if it cannot simply be resumed */
+  async #receive(ranges, onResponse, signal) {
     // A large transaction spans several responses, and is sent again as a whole if the stream ends within it.
     let staged = { rows: [], eventCount: 0 };
     const position = { changes_after: this.revision, resume_token: this.#resumeToken };
@@ -86,8 +142,13 @@ export class Tail {
       await loadSchemaFor(shown.map(({ value }) => value));
       signal.throwIfAborted();
       resetReason = response.reset?.reason ?? resetReason;
+      if (resetReason === 'COMPACTED') {
+        return resetReason;
+      }
       if (response.synced && resetReason !== 'INITIAL') {
-        staged = { rows: [this.#gap(resetReason, response.resume_revision)], eventCount: 0 };
+        const gap = 'Changes may be missing: the store was restored or replaced. '
+          + `The list continues after revision ${response.resume_revision}.`;
+        staged = { rows: [{ gap }], eventCount: 0 };
       }
       staged.rows = latest(staged.rows, shown.map(toRow));
       staged.eventCount += events.length;
@@ -100,15 +161,24 @@ export class Tail {
       }
       onResponse();
     }
+    return undefined;
   }
 
-  /** Returns the row for the events that a reset has skipped. */
-  #gap(reason, revision) {
-    const gap = reason === 'COMPACTED'
-      ? `Changes in revisions ${this.revision + 1n} to ${revision} are missing: history was compacted.`
-      : `Changes may be missing: the store was restored or replaced, or your permissions changed. `
-        + `The list continues after revision ${revision}.`;
-    return { gap };
+  /** The server would continue at the current revision, and so skip the history that it still has. */
+  async #skipCompacted(range, signal) {
+    const compacted = await compactedRevision(range, signal);
+    signal.throwIfAborted();
+    const first = this.revision + 1n;
+    if (first <= compacted) {
+      const revisions = first === compacted ? `revision ${first}` : `revisions ${first} to ${compacted}`;
+      this.#continueAfter(compacted, `Any changes in ${revisions} are missing: history was compacted.`);
+    }
+  }
+
+  #continueAfter(revision, gap) {
+    this.rows = latest(this.rows, [{ gap }]);
+    this.revision = revision;
+    this.#resumeToken = '';
   }
 }
 

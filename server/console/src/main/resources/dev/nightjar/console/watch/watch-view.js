@@ -13,15 +13,16 @@ import { repeat } from '../lib/directives/repeat.js';
 import { html, nothing } from '../lib/lit-html.js';
 import { currentRoute, href } from '../router.js';
 import { View } from '../view.js';
-import { emptyState, errorState, icon, loadingState, revisionAuthor, revisionTime } from '../widgets.js';
-import { MAX_ROWS, Tail } from './tail.js';
+import {
+  emptyState, errorNotice, errorState, icon, loadingState, revisionAuthor, revisionTime, streamStatus,
+} from '../widgets.js';
+import { MAX_ROWS, tailOf } from './tail.js';
 
 const RECONNECT_MILLIS = 1000;
 const RENDER_MILLIS = 200;
 
 class WatchView extends View {
   #tail;
-  #paused = false;
 
   /** The location that is shown. */
   #href;
@@ -40,20 +41,20 @@ class WatchView extends View {
   }
 
   #showRoute() {
-    const { parameters } = currentRoute();
+    const { view, parameters } = currentRoute();
     const [prefix, pattern] = ['prefix', 'match'].map((name) => parameters.get(name) ?? '');
     const shown = href('watch', { prefix, match: pattern });
-    if (shown !== this.#href) {
+    if (view === 'watch' && shown !== this.#href) {
       this.#href = shown;
       this.#isPattern = Boolean(pattern);
-      this.#tail = new Tail({ prefix, pattern });
-      this.#setPaused(false);
+      this.#tail = tailOf({ prefix, pattern });
+      this.#setPaused(this.#tail.isPaused);
     }
   }
 
   /** Pausing closes the stream. The server's history then holds the events, so nothing is buffered here. */
   #setPaused(paused) {
-    this.#paused = paused;
+    this.#tail.isPaused = paused;
     this.#connected = false;
     this.error = undefined;
     this.#following?.abort();
@@ -65,12 +66,18 @@ class WatchView extends View {
     this.update();
   }
 
-  /** A rejected pattern is not sent again, because each denial would add a line to the audit log. */
+  /** An invalid pattern is not sent again. */
   async #follow(signal) {
     if (this.#isRejected) {
       throw this.error;
     }
-    await this.#tail.follow(() => this.#onResponse(), signal);
+    try {
+      await this.#tail.follow(() => this.#onResponse(), signal);
+    } finally {
+      if (!signal.aborted) {
+        this.#connected = false;
+      }
+    }
   }
 
   #onResponse() {
@@ -101,8 +108,7 @@ class WatchView extends View {
 
   /** True if the server has rejected the pattern. */
   get #isRejected() {
-    const { code, needsLogin } = this.error ?? {};
-    return Boolean(this.#tail.pattern) && !needsLogin && [Code.INVALID_ARGUMENT, Code.PERMISSION_DENIED].includes(code);
+    return Boolean(this.#tail.pattern) && this.error?.code === Code.INVALID_ARGUMENT && !this.error.needsLogin;
   }
 
   #clear() {
@@ -111,7 +117,7 @@ class WatchView extends View {
   }
 
   render() {
-    const { prefix, pattern, eventCount, isPartial, authorsHidden, revision } = this.#tail;
+    const { prefix, pattern, rows, eventCount, isPaused, isPartial, authorsHidden, revision } = this.#tail;
     const label = this.#isPattern ? 'Pattern' : 'Prefix';
     const placeholder = this.#isPattern ? '/jobs/*/status or /config/**/*.json' : 'Prefix (optional)';
     return html`
@@ -129,11 +135,12 @@ class WatchView extends View {
           </label>`)}
         <button class="primary">Watch</button>
         <span class="spacer"></span>
-        <button type="button" aria-keyshortcuts="p" @click=${() => this.#setPaused(!this.#paused)}>
-          ${this.#paused ? 'Resume' : 'Pause'}
+        <button type="button" aria-keyshortcuts="p" @click=${() => this.#setPaused(!isPaused)}>
+          ${isPaused ? 'Resume' : 'Pause'}
         </button>
         <button type="button" aria-keyshortcuts="c" @click=${this.#clear}>Clear</button>
       </form>
+      ${rows.length > 0 ? errorNotice(this.error) : ''}
       <div class="events" tabindex="0" role="region" aria-label="Events">${this.#events()}</div>
       <footer>
         <span>${plural(eventCount, 'event')}${eventCount > MAX_ROWS ? `, showing the latest ${MAX_ROWS}` : ''}</span>
@@ -146,22 +153,22 @@ class WatchView extends View {
   }
 
   #status() {
-    if (this.#paused) {
+    if (this.#tail.isPaused) {
       return html`<span class="dot">Paused</span>`;
     }
     if (this.#isRejected) {
       return html`<span class="dot warning" title=${this.error.message}>Rejected</span>`;
     }
-    if (this.error) {
-      return html`<span class="dot warning" title=${this.error.message}>Reconnecting</span>`;
-    }
-    return this.#connected ? html`<span class="dot ok">Live</span>` : html`<span class="dot">Connecting</span>`;
+    return streamStatus(this.#connected, this.error);
   }
 
   #events() {
     const { rows, revision, prefix, pattern } = this.#tail;
     if (rows.length === 0 && this.#isRejected) {
-      return rejectedState(this.error, prefix);
+      return emptyState('alert', 'Invalid pattern', this.error.message.replace(/^patterns\[0\]: /, ''));
+    }
+    if (rows.length === 0 && this.error?.code === Code.PERMISSION_DENIED) {
+      return emptyState('lock', 'Permission denied', this.error.message);
     }
     if (rows.length === 0 && this.error) {
       return errorState(this.error);
@@ -189,13 +196,6 @@ class WatchView extends View {
 /** Like `escapeBytes`, for a pattern, whose backslashes already are escapes. */
 function patternText(pattern) {
   return pattern.split('\\').map((part) => escapeBytes(part)).join('\\');
-}
-
-function rejectedState({ code, message }, prefix) {
-  const needed = prefix ? `all keys that start with ${escapeBytes(prefix)}` : 'all keys';
-  return code === Code.PERMISSION_DENIED
-    ? emptyState('lock', 'Permission denied', `This pattern needs read permission for ${needed}.`)
-    : emptyState('alert', 'Invalid pattern', message.replace(/^patterns\[0\]: /, ''));
 }
 
 function eventRow({ type, revision, time, author, label, link, preview, size }) {
