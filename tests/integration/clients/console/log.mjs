@@ -6,22 +6,13 @@
 /** @file Tests of the Log view. The argument after the server is the `nightjar` command. */
 
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import path from 'node:path';
 import { base64, browserTest, call, enableAuth, logIn, put, putAll, remove } from './browser.mjs';
+import { undo } from './undo.mjs';
 
 const changes = (page) => page.locator('.change');
 const change = (page, pattern) => changes(page).filter({ hasText: new RegExp(pattern.replaceAll(' ', '\\s*')) });
 const revisions = (page, count) => page.locator('footer').getByText(new RegExp(`^${count} revisions?$`)).waitFor();
 const prefix = (name) => ({ key: base64(`${name}/`), range_end: base64(`${name}0`) });
-
-/** Runs the command that the open row shows. */
-async function undo(page, password = '') {
-  const command = await page.locator('.command').textContent();
-  const PATH = path.dirname(process.argv[3]) + path.delimiter + process.env.PATH;
-  const env = { ...process.env, PATH, ETCDCTL_DIAL_TIMEOUT: '60s', ETCDCTL_COMMAND_TIMEOUT: '60s' };
-  execFileSync('bash', ['-c', command.replaceAll(' revert ', ' revert --yes ')], { env, input: `${password}\n` });
-}
 
 browserTest('a_prefix_that_was_deleted_earlier_is_found_and_brought_back', async (page) => {
   await putAll(Array.from({ length: 250 }, (_, i) => [`/config/${i}`, `value ${i}`]));
@@ -52,8 +43,6 @@ browserTest('the_command_is_safe_for_any_key_and_warns_of_later_changes', async 
     await undo(page);
     assert.equal((await call('/v3/kv/range', { key: base64(key) })).kvs[0].value, base64('good'));
 
-    await page.reload();
-    await change(page, `rev ${revision}\\b`).click();
     await page.getByText('have changed again').waitFor();
     await page.getByRole('button', { name: 'Resume' }).click();
   }
@@ -67,6 +56,18 @@ browserTest('the_command_leaves_other_keys_alone', async (page) => {
   await undo(page);
   const count = async (key) => (await call('/v3/kv/range', { key: base64(key) })).count ?? '0';
   assert.deepEqual(await Promise.all(['/left/a', '/right/b', '/left/a2'].map(count)), ['0', '0', '1']);
+});
+
+browserTest('the_command_for_many_keys_names_their_prefix', async (page) => {
+  await put('/many/other', '');
+  await putAll(Array.from({ length: 21 }, (_, i) => [`/many/key${i}`, '']));
+  await put('/many/other', 'later');
+  await page.goto('#/log?prefix=/many/');
+  await change(page, 'Put 21 keys').click();
+  await undo(page);
+  const { kvs } = await call('/v3/kv/range', prefix('/many'));
+  assert.deepEqual(kvs.map(({ value }) => atob(value)), ['later']);
+  await page.getByText('Keys with this prefix have changed again').waitFor();
 });
 
 browserTest('a_deleted_key_that_had_a_lease_says_so', async (page) => {
@@ -116,8 +117,13 @@ browserTest('filters_select_changes_and_older_ones_come_page_by_page', async (pa
 browserTest('compacted_history_offers_no_command', async (page) => {
   await put('/old', 'first');
   await put('/old', 'second');
-  await call('/v3/kv/compaction', { revision: await put('/new', '') });
   await page.goto('#/log?prefix=/old');
+  await change(page, '/old').first().click();
+  await page.locator('.command').waitFor();
+  await call('/v3/kv/compaction', { revision: await put('/new', '') });
+  await page.getByText('only from a backup').waitFor();
+
+  await page.reload();
   await change(page, '/old').click();
   await page.getByText('The previous value has been compacted').waitFor();
   await page.locator('.value', { hasText: 'second' }).waitFor();
@@ -143,6 +149,17 @@ browserTest('a_user_sees_the_changes_of_all_permitted_ranges_in_order', async (p
   assert.deepEqual(await page.locator('.author').allTextContents(), ['root', 'root']);
   await page.getByText('Limited by your roles').waitFor();
   await page.getByText('You need write permission to see authors').waitFor();
+
+  await change(page, '/team/c/1').click();
+  await page.getByText('Your roles do not allow changing these keys').waitFor();
+  assert.equal(await page.locator('.command').count(), 0);
+  await change(page, '/team/a/2').click();
+  await page.locator('.command').waitFor();
+  await call('/v3/auth/user/revoke', { name: 'ada', role: 'team' }, root);
+  await page.locator('.command').waitFor({ state: 'detached' });
+  await page.getByRole('button', { name: 'Resume' }).click();
+  await page.getByText('Your roles do not allow reading this prefix').waitFor();
+  assert.equal(await page.getByText('Live', { exact: true }).count(), 0);
 });
 
 browserTest('a_user_with_a_permission_for_one_key_can_undo_its_change', async (page) => {
@@ -158,6 +175,6 @@ browserTest('a_user_with_a_permission_for_one_key_can_undo_its_change', async (p
   await page.goto('#/log');
   await logIn(page, 'bob');
   await change(page, `rev ${revision}\\b`).click();
-  await undo(page, 'bob');
+  await undo(page, { password: 'bob' });
   assert.equal((await call('/v3/kv/range', { key }, root)).kvs[0].value, base64('good'));
 });

@@ -10,6 +10,7 @@ import dev.nightjar.integration.driver.CertificateFiles;
 import dev.nightjar.integration.driver.FreshServer;
 import dev.nightjar.integration.driver.Installation;
 import dev.nightjar.integration.driver.Ports;
+import dev.nightjar.integration.driver.ProxyProcess;
 import dev.nightjar.integration.driver.ServerKind;
 import dev.nightjar.integration.driver.ServerUnderTest;
 import dev.nightjar.member.NightjarServer;
@@ -18,6 +19,7 @@ import dev.nightjar.proto.etcdserverpb.MemberAddRequest;
 import dev.nightjar.testkit.ClusterSettings.MemberPorts;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -47,6 +49,7 @@ class ConsoleTest {
                 "shell.mjs",
                 "times.mjs",
                 "usage.mjs",
+                "watch.mjs",
                 "watchers.mjs"
             })
     void browser_tests_pass(String script) throws IOException, InterruptedException {
@@ -111,6 +114,58 @@ class ConsoleTest {
                     Integer.toString(sitePort),
                     directory.toString());
         }
+    }
+
+    @Test
+    void tls_and_proxy_tests_pass(@TempDir Path directory)
+            throws IOException, InterruptedException, ConfigException, StartupException {
+        CertificateFiles files = new CertificateFiles(directory);
+        String certificate = files.certificate("server").toString();
+        String key = files.key("server").toString();
+        String secure = "https://127.0.0.1:" + Ports.free();
+        String grpcOnly = "http://127.0.0.1:" + Ports.free();
+        String httpOnly = "http://127.0.0.1:" + Ports.free();
+        String nginx = "127.0.0.1:" + Ports.free();
+        String secureNginx = "127.0.0.1:" + Ports.free();
+        // nginx holds back events only if it uses HTTP/1.0 upstream, the default of older versions.
+        String directives = """
+            listen %1$s;
+            listen %2$s ssl;
+            http2 on;
+            proxy_http_version 1.0;
+            ssl_certificate %3$s;
+            ssl_certificate_key %4$s;
+            location / { proxy_pass http://%5$s; proxy_set_header Host $http_host; }
+            location /store/ { proxy_pass http://%5$s/; }
+            location /buffered/ { proxy_pass http://%5$s/; proxy_ignore_headers X-Accel-Buffering; }
+            """.formatted(
+                        nginx, secureNginx, certificate, key, fresh.server().endpoint());
+        try (NightjarServer _ =
+                        start(directory.resolve("secure"), secure, Map.of("cert-file", certificate, "key-file", key));
+                NightjarServer _ =
+                        start(directory.resolve("split"), grpcOnly, Map.of("listen-client-http-urls", httpOnly));
+                ProxyProcess _ = ProxyProcess.nginx(nginx, directives, directory.resolve("nginx"))) {
+            run(
+                    "proxies.mjs",
+                    Installation.script(),
+                    files.authority().toString(),
+                    secure,
+                    httpOnly,
+                    grpcOnly,
+                    "http://" + nginx,
+                    "https://" + secureNginx);
+        }
+    }
+
+    /** Starts a cluster of one member in this JVM. */
+    private static NightjarServer start(Path directory, String clientUrl, Map<String, String> otherFlags)
+            throws ConfigException, StartupException {
+        Map<String, String> flags = new HashMap<>(otherFlags);
+        flags.put("data-dir", directory.toString());
+        flags.put("listen-client-urls", clientUrl);
+        flags.put("advertise-client-urls", clientUrl);
+        flags.put("listen-peer-urls", "http://127.0.0.1:" + Ports.free());
+        return NightjarServer.start(ServerConfig.of(flags));
     }
 
     /** Adds a read replica or a learner to the server's cluster, and starts it in this JVM. */

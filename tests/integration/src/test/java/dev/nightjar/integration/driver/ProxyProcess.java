@@ -45,6 +45,12 @@ public final class ProxyProcess implements AutoCloseable {
     /** Like {@link #grpcProxy}, for nginx. */
     public static ProxyProcess nginx(String upstream, Path directory) throws IOException {
         String endpoint = "127.0.0.1:" + Ports.free();
+        return nginx(
+                endpoint, "listen %s; http2 on; location / { grpc_pass %s; }".formatted(endpoint, upstream), directory);
+    }
+
+    /** Starts nginx with the directives of one {@code server} block, which listens on the endpoint. */
+    public static ProxyProcess nginx(String endpoint, String directives, Path directory) throws IOException {
         Path file = Files.createDirectories(directory).resolve("nginx.conf");
         // One process, so that killing it leaves no worker. It ignores the user, whose default need not exist.
         Files.writeString(file, """
@@ -56,13 +62,9 @@ public final class ProxyProcess implements AutoCloseable {
             http {
               access_log off;
               client_body_temp_path .; proxy_temp_path .; fastcgi_temp_path .; uwsgi_temp_path .; scgi_temp_path .;
-              server {
-                listen %s;
-                http2 on;
-                location / { grpc_pass %s; }
-              }
+              server { %s }
             }
-            """.formatted(endpoint, upstream));
+            """.formatted(directives));
         String nginx = ToolCache.condaPrograms("nginx").resolve("nginx").toString();
         return new ProxyProcess(
                 endpoint, directory, nginx, "-e", "stderr", "-p", directory.toString(), "-c", file.toString());
