@@ -9,7 +9,7 @@
  */
 
 import assert from 'node:assert/strict';
-import { browserTest, call, enableAuth, logIn, server } from './browser.mjs';
+import { base64, browserTest, call, enableAuth, logIn, server } from './browser.mjs';
 
 const learner = process.argv[3];
 
@@ -44,8 +44,19 @@ browserTest('a_learner_says_why_it_rejects_requests', async (page) => {
   await alert(page, 'This member is a learner').waitFor();
 });
 
-browserTest('a_lost_quorum_differs_from_a_dead_member', async (page) => {
-  await enableAuth();
+browserTest('a_lost_quorum_differs_from_a_dead_member_and_leaves_the_leases_visible', async (page) => {
+  await call('/v3/lease/grant', { ID: 0xa, TTL: 7200 });
+  await call('/v3/kv/put', { key: base64('/team/job/a'), lease: 0xa });
+  const token = await enableAuth();
+  await call('/v3/auth/role/add', { name: 'team' }, token);
+  const perm = { permType: 'READ', key: base64('/team/'), range_end: base64('/team0') };
+  await call('/v3/auth/role/grant', { name: 'team', perm }, token);
+  await call('/v3/auth/user/add', { name: 'ada', password: 'ada' }, token);
+  await call('/v3/auth/user/grant', { user: 'ada', role: 'team' }, token);
+  const ada = await page.context().newPage();
+  await ada.goto('#/cluster');
+  await logIn(ada, 'ada');
+  await rows(ada, 'this member').waitFor();
   await page.goto('#/cluster');
   await logIn(page, 'root');
   await rows(page, 'this member').waitFor();
@@ -59,6 +70,16 @@ browserTest('a_lost_quorum_differs_from_a_dead_member', async (page) => {
   await figure(page, 'danger', 'no quorum').waitFor();
   await page.locator('.banner.danger', { hasText: 'This member has no leader' }).waitFor();
   await rows(page, 'this member').getByText('No leader').waitFor();
+
+  for (const [tab, location] of [[page, '#/leases'], [page, '#/leases?id=a'], [ada, '#/leases']]) {
+    await tab.goto(location);
+    await tab.reload();
+    await rows(tab, 'TTL unknown').getByText('/team/job/a').waitFor();
+    await tab.getByRole('region', { name: 'List of locks' }).getByText('000000000000000a').waitFor();
+    await alert(tab, 'the times to live and the names of holders are unknown').waitFor();
+  }
+  await ada.goto('#/keys');
+  await ada.getByRole('treeitem', { name: '/team/' }).waitFor();
 
   await page.goto(`${learner}/console/`);
   await page.getByRole('heading', { name: 'Log in' }).waitFor();

@@ -58,11 +58,13 @@ export async function readableRanges(signal) {
  * @returns {Promise<Permissions>} the {@link readableRanges}, and the same for writing
  */
 export async function permittedRanges(signal) {
-  const { roles = [] } = session.user ? await call('/v3/auth/user/get', { name: session.user }, signal) : {};
+  // Serializable, like the reads of keys, so that browsing works without a quorum.
+  const read = (path, message) => call(path, message, signal, { 'Grpc-Metadata-Nightjar-Serializable': 'true' });
+  const { roles = [] } = session.user ? await read('/v3/auth/user/get', { name: session.user }) : {};
   if (!session.user || roles.includes('root')) {
     return { readable: [prefixRange('')], writable: [prefixRange('')] };
   }
-  const responses = await Promise.all(roles.map((role) => call('/v3/auth/role/get', { role }, signal)));
+  const responses = await Promise.all(roles.map((role) => read('/v3/auth/role/get', { role })));
   const ranges = (access) => merge(responses
     .flatMap(({ perm = [] }) => perm)
     .filter(({ permType = 'READ' }) => permType === access || permType === 'READWRITE')

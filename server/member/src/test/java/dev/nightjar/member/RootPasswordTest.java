@@ -129,12 +129,12 @@ final class RootPasswordTest {
     void another_password_only_warns_once_authentication_is_enabled() throws Exception {
         String longest = " " + "ä".repeat(35) + " ";
         run(write(longest + "\r\n"), channel -> logIn(channel, longest));
-        assertThat(log.messages()).isEmpty();
+        assertThat(log.messages()).singleElement().asString().contains("white space, which is part of it");
         run(write("other"), channel -> {
             logIn(channel, longest);
-            await().until(() -> !log.messages().isEmpty());
+            await().until(() -> log.messages().size() > 1);
         });
-        assertThat(log.messages()).singleElement().asString().contains("does not match");
+        assertThat(log.messages()).hasSize(2).last().asString().contains("does not match");
     }
 
     @ParameterizedTest
