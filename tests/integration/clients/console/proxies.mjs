@@ -69,11 +69,11 @@ browserTest('behind_a_forwarded_port', async (page) => {
 browserTest('behind_a_proxy_that_buffers_events_no_view_claims_to_be_live', async (page) => {
   await page.clock.install();
   for (const view of ['keys', 'watch']) {
-    const subscription = page.waitForRequest(/\/subscribe\?/);
+    const subscription = page.waitForRequest(view === 'watch' ? /\/subscribe\?.*times=true/ : /\/subscribe\?/);
     await page.goto(`${secureNginx}/buffered/console/#/${view}`);
     await subscription;
-    assert.equal(await live(page).count(), 0);
     await page.clock.fastForward(10_000);
     await page.locator(`${view}-view`).getByText('A proxy may be buffering').waitFor();
+    assert.equal(await live(page).count(), 0);
   }
 }, TRUST_ANY);

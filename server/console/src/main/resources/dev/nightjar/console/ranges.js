@@ -57,9 +57,9 @@ export async function readableRanges(signal) {
  * @typedef {{readable: Range[], writable: Range[]}} Permissions
  * @returns {Promise<Permissions>} the {@link readableRanges}, and the same for writing
  */
-export async function permittedRanges(signal) {
+export async function permittedRanges(signal, headers = {}) {
   // Serializable, like the reads of keys, so that browsing works without a quorum.
-  const read = (path, message) => call(path, message, signal, { 'Grpc-Metadata-Nightjar-Serializable': 'true' });
+  const read = (path, message) => call(path, message, signal, { ...headers, 'Grpc-Metadata-Nightjar-Serializable': 'true' });
   const { roles = [] } = session.user ? await read('/v3/auth/user/get', { name: session.user }) : {};
   if (!session.user || roles.includes('root')) {
     return { readable: [prefixRange('')], writable: [prefixRange('')] };

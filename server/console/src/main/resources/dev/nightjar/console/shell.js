@@ -16,7 +16,7 @@ import './standby.js';
 import './watch/watch-view.js';
 import { callAnonymously } from './api.js';
 import { explanation, settle } from './dashboard/common.js';
-import { confirmDiscard } from './keys/key-editor.js';
+import { confirmDiscard } from './keys/draft.js';
 import { keyed } from './lib/directives/keyed.js';
 import { html } from './lib/lit-html.js';
 import { currentRoute, href } from './router.js';

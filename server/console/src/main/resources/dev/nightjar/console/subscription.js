@@ -19,6 +19,9 @@ const START_TIMEOUT_MILLIS = 10_000;
 
 const PERMISSIONS_POLL_MILLIS = 2000;
 
+/** The poll must not keep an unattended login alive. */
+const PASSIVE = { 'Grpc-Metadata-Nightjar-Passive': 'true' };
+
 /**
  * Runs a task that follows a subscription, and ends it early, without an error, when the login ends or the user's
  * permissions change. A stream itself outlives its token, and does not notice a new permission.
@@ -33,7 +36,7 @@ export async function withPermissions(task, signal) {
   session.addEventListener('change', () => ended.abort(), { signal: running });
   const check = async () => {
     // A member that does not respond has changed nothing. The task reports its own failures.
-    const current = await permittedRanges(running).catch(() => permissions);
+    const current = await permittedRanges(running, PASSIVE).catch(() => permissions);
     if (JSON.stringify(current) !== JSON.stringify(permissions)) {
       ended.abort();
     }

@@ -18,6 +18,7 @@ import dev.nightjar.wire.RawCall;
 import dev.nightjar.wire.memory.ConnectionAccount;
 import io.netty.channel.EventLoop;
 import io.netty.handler.codec.http2.Http2Headers;
+import io.netty.util.AsciiString;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -32,6 +33,9 @@ public final class Authenticator {
     private static final Logger LOG = LoggerFactory.getLogger(Authenticator.class);
     /** Added by gRPC gateways to the requests that they forward. */
     private static final String GATEWAY_HEADER = "grpcgateway-accept";
+
+    /** Marks a call that must not keep a simple token alive, such as the console's check of an idle login. */
+    private static final AsciiString PASSIVE_HEADER = AsciiString.cached("nightjar-passive");
 
     /** Longer than a healthy cluster needs, shorter than the timeouts of clients. */
     private static final Duration BRIEF_TIMEOUT = Duration.ofSeconds(2);
@@ -73,16 +77,17 @@ public final class Authenticator {
 
     CallCredentials credentials(RawCall call, Http2Headers headers, AccessPolicy policy) {
         if (policy.ignoresCredentials()) {
-            return new CallCredentials(null, "");
+            return new CallCredentials(null, "", false);
         }
         String token = AuthHeaders.token(
                 header(headers, AuthHeaders.TOKEN_HEADER), header(headers, AuthHeaders.AUTHORIZATION_HEADER));
         if (rootToken != null && rootToken.equals(token)) {
-            return new CallCredentials(null, view().rootCaller().user());
+            return new CallCredentials(null, view().rootCaller().user(), false);
         }
         // A gateway's certificate does not identify the client behind it.
         boolean useCertificate = token == null && certificateAuth && !headers.contains(GATEWAY_HEADER);
-        return new CallCredentials(token, useCertificate ? call.clientName() : "");
+        return new CallCredentials(
+                token, useCertificate ? call.clientName() : "", token != null && headers.contains(PASSIVE_HEADER));
     }
 
     /** Returns the author of a call's writes if it has no user. Nothing that the client sends in the call affects it. */
@@ -143,6 +148,7 @@ public final class Authenticator {
     final class CallCredentials {
         private final @Nullable String token;
         private final String commonName;
+        private final boolean passive;
 
         /** False once the member is known to have applied the login that issued the token. */
         private boolean ahead;
@@ -153,7 +159,8 @@ public final class Authenticator {
         private boolean logged;
 
         /** @param commonName the name in the client certificate; empty if there is none or it is not used */
-        CallCredentials(@Nullable String token, String commonName) {
+        CallCredentials(@Nullable String token, String commonName, boolean passive) {
+            this.passive = passive;
             this.token = token;
             this.commonName = commonName;
             this.ahead = token != null;
@@ -187,14 +194,14 @@ public final class Authenticator {
             if (invalid) {
                 return null;
             }
-            Caller caller = tokens.verify(presented, view.revision());
+            Caller caller = verify(presented, view);
             if (caller == null) {
                 ahead = tokens.loginIndex(presented) > raft.status().appliedIndex();
                 if (ahead) {
                     return null;
                 }
                 // The login may have been applied between the lookup and the read of the index.
-                caller = tokens.loginIndex(presented) > 0 ? tokens.verify(presented, view.revision()) : null;
+                caller = tokens.loginIndex(presented) > 0 ? verify(presented, view) : null;
                 invalid = caller == null;
             }
             // AuthEnable does not change the revision, but AuthDisable does.
@@ -203,6 +210,10 @@ public final class Authenticator {
                             ? caller.authRevision() > view.revision()
                             : caller.authRevision() >= view.revision());
             return caller;
+        }
+
+        private @Nullable Caller verify(String presented, AuthView view) {
+            return passive ? tokens.peek(presented, view.revision()) : tokens.verify(presented, view.revision());
         }
 
         /** Logs the rejection of the token, once per call. */

@@ -62,7 +62,7 @@ class DeleteDialog extends View {
       <dialog class="card" aria-labelledby="delete-title" @close=${() => this.emit('dialog-closed')}>
         <h1 id="delete-title">Delete this key?</h1>
         <p class="bytes">${abbreviate(this.entry.key)}</p>
-        ${this.#conflict ? [warningNotice(`Not deleted: ${this.#conflict.reason}`), this.#conflict.diff] : ''}
+        ${this.#conflict && !this.#error ? [warningNotice(`Not deleted: ${this.#conflict.reason}`), this.#conflict.diff] : ''}
         ${errorNotice(this.#error)}
         <div class="toolbar" @click=${ignoreDoubleClick}>
           <span class="spacer"></span>

@@ -15,8 +15,6 @@ import { confirmDiscard } from './draft.js';
 import { CONFLICT_DELAY_MILLIS, KeyWriter } from './key-writer.js';
 import { syntaxError } from './syntax.js';
 
-export { confirmDiscard };
-
 /** The pause in typing after which the diff of a conflict is computed again. */
 const DIFF_DELAY_MILLIS = 300;
 
@@ -207,7 +205,7 @@ class KeyEditor extends View {
         <textarea class="mono" aria-label="Value" spellcheck="false" .value=${this.#initialText}
                   ?readonly=${this.#busy}></textarea>
         ${errorNotice(this.#error)}
-        ${this.#conflict ? warningNotice(`Not saved: ${this.#conflict.reason}`) : ''}
+        ${this.#conflict && !this.#error ? warningNotice(`Not saved: ${this.#conflict.reason}`) : ''}
         ${this.#invalid ? syntaxNotice(this.#invalid.error) : ''}
         <div class="toolbar" @click=${ignoreDoubleClick}>
           <button class="primary" ?hidden=${this.#conflict && this.key} ?disabled=${this.#busy}>Save</button>

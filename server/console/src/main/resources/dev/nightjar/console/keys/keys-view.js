@@ -121,7 +121,11 @@ class KeysView extends View {
     this.#changeable = changeableRanges(permissions);
     const revision = this.#scope.length > 0 ? await currentRevision(this.#scope[0].start, signal) : null;
     this.#reload();
-    if (revision === null) {
+    if (revision === null) { // nothing is readable until the roles change
+      this.error = undefined;
+      this.update();
+      signal.throwIfAborted();
+      await new Promise((resolve) => signal.addEventListener('abort', resolve));
       return;
     }
     const responses = subscribe(this.#scope, { keys_only: true, changes_after: revision }, signal);

@@ -5,6 +5,7 @@
 
 /** @file A cached read that is repeated when its result may have changed. */
 
+import { Code } from '../api.js';
 import { delay } from '../async.js';
 
 const MIN_DELAY_MILLIS = 250;
@@ -12,7 +13,7 @@ const MAX_DELAY_MILLIS = 3000;
 
 /**
  * Coalesces invalidations, so that its load on the server does not depend on the write rate: one read is in flight at a
- * time, followed by a delay that grows with the read's duration. A failed read is retried.
+ * time, followed by a delay that grows with the read's duration. A failed read is retried, unless it was denied.
  *
  * @template T
  */
@@ -61,7 +62,7 @@ export class LiveQuery {
         this.error = undefined;
       } catch (error) {
         this.error = error;
-        this.#stale = true;
+        this.#stale ||= error.code !== Code.PERMISSION_DENIED; // each denial goes to the audit log
       }
       if (!this.#signal.aborted) {
         this.#onChange();

@@ -113,7 +113,7 @@ class RestoreDialog extends View {
     }
     const invalid = syntaxError(this.key, current?.value ?? '', old.value);
     const warnings = [
-      this.#conflict && `Not restored: ${this.#conflict}`,
+      !this.#error && this.#conflict && `Not restored: ${this.#conflict}`,
       invalid && `This version is not valid ${invalid.format}. ${invalid.detail}.`,
       (isKubernetes(old.value) || describeEncryption(old.value))
         && 'A restore bypasses the validation and admission control of Kubernetes.',

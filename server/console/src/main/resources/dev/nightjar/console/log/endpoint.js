@@ -8,6 +8,7 @@
 import { call, request } from '../api.js';
 
 const UNSPECIFIED_HOST = /(?<=\/\/)(0\.0\.0\.0|\[::\])(?=:)/;
+const LOOPBACK = /\/\/(localhost|127\.[\d.]+|\[::1\]):/;
 
 /**
  * Prefers the page's own origin, which is known to be reachable, also through a tunnel or a published container port.
@@ -22,13 +23,21 @@ export async function findEndpoint(signal) {
   const { protocol, hostname, port } = location;
   const origin = `${protocol}//${hostname}:${port || (protocol === 'https:' ? 443 : 80)}`;
   const urls = await advertisedUrls(signal);
-  const advertised = urls.includes(origin) ? origin : urls.find((url) => url.startsWith('http')) ?? urls[0] ?? origin;
-  if (advertised === origin) {
-    return { url: origin, note: '' };
+  const others = urls.filter((url) => url !== origin);
+  const advertised = others.find((url) => url.startsWith('http')) ?? others[0];
+  if (isDirect) {
+    const isAdvertised = urls.includes(origin) || !advertised;
+    return { url: origin, note: isAdvertised ? '' : `If ${location.host} is an HTTP proxy, use --endpoints=${advertised} instead.` };
   }
-  return isDirect
-    ? { url: origin, note: `If ${location.host} is an HTTP proxy, use --endpoints=${advertised} instead.` }
-    : { url: advertised, note: 'The endpoint is the one that this member advertises, so run the command in its network.' };
+  if (!advertised) {
+    return { url: origin, note: `If ${location.host} does not serve gRPC, name one of the member's --listen-client-urls instead.` };
+  }
+  return {
+    url: advertised,
+    note: LOOPBACK.test(advertised)
+      ? 'The member advertises a loopback address, so run the command on its host. Elsewhere, it names another server.'
+      : 'The endpoint is the one that this member advertises, so run the command in its network.',
+  };
 }
 
 async function advertisedUrls(signal) {

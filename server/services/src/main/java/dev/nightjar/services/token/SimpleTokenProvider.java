@@ -99,12 +99,23 @@ final class SimpleTokenProvider implements TokenProvider {
 
     @Override
     public @Nullable Caller verify(String token, long authRevision) {
+        return resolve(token, authRevision, true);
+    }
+
+    @Override
+    public @Nullable Caller peek(String token, long authRevision) {
+        return resolve(token, authRevision, false);
+    }
+
+    private @Nullable Caller resolve(String token, long authRevision, boolean renew) {
         Session session = sessions.get(token);
         long now = nanoTime.getAsLong();
         if (session == null || now - session.lastUsedNanos > ttlNanos) {
             return null;
         }
-        session.lastUsedNanos = now;
+        if (renew) {
+            session.lastUsedNanos = now;
+        }
         return new Caller(session.user, authRevision);
     }
 

@@ -77,6 +77,11 @@ public sealed interface TokenProvider extends LoginListener
     @Nullable
     Caller verify(String token, long authRevision);
 
+    /** Like {@link #verify}, but does not postpone the expiry of the token. */
+    default @Nullable Caller peek(String token, long authRevision) {
+        return verify(token, authRevision);
+    }
+
     /** Returns the log index of the login that a token claims to come from, or 0. The value is not authenticated. */
     default long loginIndex(String token) {
         return 0;

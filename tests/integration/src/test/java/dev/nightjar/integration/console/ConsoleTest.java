@@ -73,6 +73,14 @@ class ConsoleTest {
     }
 
     @Test
+    void expiry_tests_pass(@TempDir Path directory) throws IOException, InterruptedException {
+        try (ServerUnderTest server = ServerKind.NIGHTJAR.newServer(directory, List.of("--auth-token-ttl=5"))) {
+            server.start();
+            BrowserScript.run(server, "expiry.mjs");
+        }
+    }
+
+    @Test
     void standby_tests_pass(@TempDir Path directory) throws IOException, InterruptedException {
         try (ServerUnderTest source = ServerKind.ETCD.newServer(directory.resolve("source"), List.of())) {
             source.start();
