@@ -11,6 +11,7 @@ import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Console;
 import dev.nightjar.ctl.command.CtlCommand;
+import dev.nightjar.ctl.command.KeySource;
 import dev.nightjar.ctl.connection.Connection;
 import dev.nightjar.ctl.connection.CtlException;
 import dev.nightjar.ctl.connection.ExitCode;
@@ -66,7 +67,7 @@ public final class ExportCommand extends CtlCommand {
         }
     }
 
-    private static void export(CommandContext context, String prefix, RangeHistory.Keys keys, long revision)
+    private static void export(CommandContext context, String prefix, KeySource keys, long revision)
             throws IOException {
         Console console = context.console();
         ExportWriter writer = new ExportWriter(console.out(), RawText.bytes(prefix));

@@ -10,6 +10,7 @@ import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.Confirmation;
 import dev.nightjar.ctl.command.CtlCommand;
+import dev.nightjar.ctl.command.TemporaryFiles;
 import dev.nightjar.ctl.connection.Connection;
 import dev.nightjar.ctl.connection.ConnectionOptions;
 import dev.nightjar.ctl.connection.CtlException;

@@ -12,6 +12,7 @@ import dev.nightjar.cli.text.RawText;
 import dev.nightjar.clientcore.export.ExportFormatException;
 import dev.nightjar.clientcore.export.ExportReader;
 import dev.nightjar.clientcore.export.ExportReader.Entry;
+import dev.nightjar.ctl.command.KeySource;
 import dev.nightjar.ctl.connection.CtlException;
 import dev.nightjar.proto.mvccpb.KeyValue;
 import java.io.BufferedInputStream;
@@ -27,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * The keys of a file in any format of {@code import}, under their new prefix and in key order. The whole file is read and
  * checked first. A mistake throws {@link ExportFormatException}. Not thread-safe.
  */
-final class ImportFile implements RangeHistory.Keys, Closeable {
+final class ImportFile implements KeySource, Closeable {
     private static final int PEEKED_BYTES = 4096;
 
     /** UTF-16, which has a zero byte here, is left to {@link ExportReader}, whose error names it. */

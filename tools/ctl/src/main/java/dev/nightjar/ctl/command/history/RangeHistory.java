@@ -8,6 +8,7 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.cli.Moment;
 import dev.nightjar.clientcore.Errors;
 import dev.nightjar.ctl.command.Console;
+import dev.nightjar.ctl.command.KeySource;
 import dev.nightjar.ctl.command.Moments;
 import dev.nightjar.ctl.connection.Connection;
 import dev.nightjar.ctl.connection.CtlException;
@@ -52,13 +53,6 @@ final class RangeHistory {
         return probe(0).getHeader().getRevision();
     }
 
-    /** The keys at one revision, in key order. Not thread-safe. */
-    interface Keys {
-        /** Returns null at the end. */
-        @Nullable
-        KeyValue next();
-    }
-
     /**
      * Returns the revision of a moment.
      *
@@ -77,7 +71,7 @@ final class RangeHistory {
     /** Reads the keys at a revision that is current at some time during the call. */
     Snapshot readCurrent() {
         for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
-            Snapshot snapshot = new SnapshotReader(connection, ranges).read(0);
+            Snapshot snapshot = new SnapshotScan(connection, ranges).read(0);
             if (snapshot != null) {
                 return snapshot;
             }
@@ -104,7 +98,7 @@ final class RangeHistory {
     @Nullable
     Snapshot readUnlessCompacted(long revision) {
         try {
-            return new SnapshotReader(connection, ranges).read(revision);
+            return new SnapshotScan(connection, ranges).read(revision);
         } catch (StatusRuntimeException e) {
             if (!Errors.COMPACTED.equals(e.getStatus().getDescription())) {
                 throw e;
@@ -146,7 +140,7 @@ final class RangeHistory {
     }
 
     /** Passes on the differences in key order. It ignores revisions, because the sides may be from different clusters. */
-    static void diff(Keys fromKeys, Keys toKeys, Consumer<Difference> action) {
+    static void diff(KeySource fromKeys, KeySource toKeys, Consumer<Difference> action) {
         KeyValue from = fromKeys.next();
         KeyValue to = toKeys.next();
         while (from != null || to != null) {

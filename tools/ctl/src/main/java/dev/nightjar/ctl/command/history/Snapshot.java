@@ -4,6 +4,8 @@
  */
 package dev.nightjar.ctl.command.history;
 
+import dev.nightjar.ctl.command.KeySpool;
+
 /** The keys of some ranges at one revision, in key order. They are held by the client, and can be read once. */
 record Snapshot(long clusterId, long revision, KeySpool keys) implements AutoCloseable {
     @Override

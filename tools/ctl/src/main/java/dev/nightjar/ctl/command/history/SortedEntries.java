@@ -7,6 +7,7 @@ package dev.nightjar.ctl.command.history;
 import com.google.protobuf.ByteString;
 import dev.nightjar.clientcore.export.ExportFormatException;
 import dev.nightjar.clientcore.export.ExportReader.Entry;
+import dev.nightjar.ctl.command.TemporaryFiles;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
 import java.io.Closeable;

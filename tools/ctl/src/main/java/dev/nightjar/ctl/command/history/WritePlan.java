@@ -7,6 +7,7 @@ package dev.nightjar.ctl.command.history;
 import com.google.errorprone.annotations.FormatMethod;
 import com.google.protobuf.ByteString;
 import dev.nightjar.cli.text.Quoted;
+import dev.nightjar.ctl.command.TemporaryFiles;
 import dev.nightjar.ctl.connection.Connection;
 import dev.nightjar.ctl.connection.CtlException;
 import dev.nightjar.ctl.connection.ExitCode;

@@ -4,48 +4,35 @@
  */
 package dev.nightjar.ctl.command.kv;
 
-import static java.nio.file.StandardOpenOption.DELETE_ON_CLOSE;
-import static java.nio.file.StandardOpenOption.READ;
-import static java.nio.file.StandardOpenOption.WRITE;
-
-import com.google.common.collect.Iterators;
-import dev.nightjar.ctl.connection.CtlException;
-import dev.nightjar.ctl.connection.ExitCode;
+import dev.nightjar.ctl.command.KeySpool;
 import dev.nightjar.ctl.print.Printer;
 import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import dev.nightjar.proto.mvccpb.KeyValue;
-import java.io.IOException;
-import java.io.InputStream;
-import java.nio.channels.Channels;
-import java.nio.channels.SeekableByteChannel;
-import java.nio.file.Files;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Consumer;
-import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
+import java.util.stream.Stream;
 
 /**
- * Collects the chunks of a range, in a temporary file once they outgrow a page. A range is printed only when it is
+ * Collects the chunks of a range, in a temporary file if they are large. A range is printed only when it is
  * complete, so that a slow reader of the output causes neither a timeout nor a compacted revision. Not thread-safe.
  */
 final class RangeSpool implements AutoCloseable {
     /** All fields but the key-values. */
     private final RangeResponse.Builder summary = RangeResponse.newBuilder();
 
-    /** The key-values after those in the file. */
-    private final List<KeyValue> newest = new ArrayList<>();
+    private final KeySpool keys = new KeySpool();
 
-    private long newestBytes;
-    private @Nullable SeekableByteChannel file;
-    private int chunksInFile;
+    /** The key-values of a single response, which need no file. */
+    private List<KeyValue> inMemory = List.of();
 
     private RangeSpool() {}
 
     /** Holds a response that is in memory already. */
     static RangeSpool of(RangeResponse response) {
         RangeSpool spool = new RangeSpool();
-        spool.merge(response);
+        spool.summary.mergeFrom(response.toBuilder().clearKvs().build());
+        spool.inMemory = response.getKvsList();
         return spool;
     }
 
@@ -61,66 +48,19 @@ final class RangeSpool implements AutoCloseable {
         }
     }
 
-    private void merge(RangeResponse chunk) {
-        summary.mergeFrom(chunk.toBuilder().clearKvs().build());
-        newest.addAll(chunk.getKvsList());
-    }
-
     /** Merges a chunk into the response. */
     void add(RangeResponse chunk) {
-        merge(chunk);
-        newestBytes += chunk.getSerializedSize();
-        if (newestBytes < RangePager.MAX_PAGE_BYTES / 2) {
-            return;
-        }
-        try {
-            if (file == null) {
-                file = Files.newByteChannel(Files.createTempFile("nightjar-get", null), READ, WRITE, DELETE_ON_CLOSE);
-            }
-            RangeResponse.newBuilder().addAllKvs(newest).build().writeDelimitedTo(Channels.newOutputStream(file));
-        } catch (IOException e) {
-            throw failure(e);
-        }
-        chunksInFile++;
-        newest.clear();
-        newestBytes = 0;
+        summary.mergeFrom(chunk.toBuilder().clearKvs().build());
+        chunk.getKvsList().forEach(keys::add);
     }
 
     void print(Printer printer) {
-        try {
-            InputStream in = file == null ? InputStream.nullInputStream() : Channels.newInputStream(file.position(0));
-            var chunks = IntStream.rangeClosed(0, chunksInFile)
-                    .mapToObj(chunk -> (chunk < chunksInFile ? read(in) : newest).iterator());
-            printer.range(summary.build(), Iterators.concat(chunks.iterator()));
-        } catch (IOException e) {
-            throw failure(e);
-        }
-    }
-
-    private static List<KeyValue> read(InputStream in) {
-        try {
-            return RangeResponse.parseDelimitedFrom(in).getKvsList();
-        } catch (IOException e) {
-            throw failure(e);
-        }
+        var spooled = Stream.generate(() -> Objects.requireNonNull(keys.next())).limit(keys.size());
+        printer.range(summary.build(), keys.size() == 0 ? inMemory.iterator() : spooled.iterator());
     }
 
     @Override
     public void close() {
-        try {
-            if (file != null) {
-                file.close();
-            }
-        } catch (IOException e) {
-            throw failure(e);
-        }
-    }
-
-    private static CtlException failure(IOException cause) {
-        return new CtlException(
-                ExitCode.IO,
-                "cannot keep the range in a temporary file: " + cause.getMessage()
-                        + "; set TMPDIR to another directory",
-                cause);
+        keys.close();
     }
 }

@@ -7,6 +7,7 @@ package dev.nightjar.ctl.command.history;
 import com.google.protobuf.ByteString;
 import dev.nightjar.CompactedException;
 import dev.nightjar.Op;
+import dev.nightjar.ctl.command.KeySpool;
 import dev.nightjar.ctl.connection.Connection;
 import dev.nightjar.ctl.connection.JavaClient;
 import dev.nightjar.ctl.connection.KeyRange;
@@ -30,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * as the revision had, the snapshot is complete. Otherwise, it can move to the latest revision: one transaction lists
  * all keys without their values, and the changed ones with them.
  */
-final class SnapshotReader {
+final class SnapshotScan {
     private static final ByteString ZERO = ByteString.copyFrom(new byte[1]);
 
     /** A parsed listing takes several times its size on the wire. */
@@ -40,7 +41,7 @@ final class SnapshotReader {
     private final Connection connection;
     private final List<KeyRange> ranges;
 
-    SnapshotReader(Connection connection, List<KeyRange> ranges) {
+    SnapshotScan(Connection connection, List<KeyRange> ranges) {
         this.connection = connection;
         this.ranges = ranges;
     }

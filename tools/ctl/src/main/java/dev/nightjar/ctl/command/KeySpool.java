@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.ctl.command.history;
+package dev.nightjar.ctl.command;
 
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * A queue of keys that is first filled, and then read once. What exceeds a megabyte goes to a temporary file, whose
  * failure is a {@code CtlException}. Not thread-safe.
  */
-final class KeySpool implements RangeHistory.Keys, AutoCloseable {
+public final class KeySpool implements KeySource, AutoCloseable {
     private static final int MAX_MEMORY_BYTES = 1 << 20;
     private static final int ENTRY_OVERHEAD_BYTES = 128;
     private static final int BUFFER_BYTES = 64 << 10;
@@ -31,7 +31,7 @@ final class KeySpool implements RangeHistory.Keys, AutoCloseable {
     private long bytes;
     private long size;
 
-    void add(KeyValue key) {
+    public void add(KeyValue key) {
         size++;
         bytes += key.getSerializedSize() + ENTRY_OVERHEAD_BYTES;
         if (bytes <= MAX_MEMORY_BYTES) {
@@ -50,7 +50,7 @@ final class KeySpool implements RangeHistory.Keys, AutoCloseable {
     }
 
     /** Returns the number of keys that have been added. */
-    long size() {
+    public long size() {
         return size;
     }
 

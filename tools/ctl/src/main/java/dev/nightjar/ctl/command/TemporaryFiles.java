@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.ctl.command.history;
+package dev.nightjar.ctl.command;
 
 import static java.nio.file.StandardOpenOption.DELETE_ON_CLOSE;
 import static java.nio.file.StandardOpenOption.READ;
@@ -15,15 +15,18 @@ import java.nio.channels.SeekableByteChannel;
 import java.nio.file.Files;
 
 /** Holds keys and values, which can exceed the heap. */
-final class TemporaryFiles {
+public final class TemporaryFiles {
     private TemporaryFiles() {}
 
     /** Opens a new file that only its owner can read, and that is deleted when it is closed. */
-    static SeekableByteChannel open() throws IOException {
-        return Files.newByteChannel(Files.createTempFile("nightjar-plan", null), READ, WRITE, DELETE_ON_CLOSE);
+    public static SeekableByteChannel open() throws IOException {
+        return Files.newByteChannel(Files.createTempFile("nightjar-keys", null), READ, WRITE, DELETE_ON_CLOSE);
     }
 
-    static CtlException failure(Exception cause) {
-        return new CtlException(ExitCode.IO, "cannot keep the keys in a temporary file: " + cause.getMessage(), cause);
+    public static CtlException failure(Exception cause) {
+        return new CtlException(
+                ExitCode.IO,
+                "cannot keep the keys in a temporary file: " + cause.getMessage() + "; check TMPDIR",
+                cause);
     }
 }
