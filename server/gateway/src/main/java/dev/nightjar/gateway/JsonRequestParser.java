@@ -43,9 +43,9 @@ final class JsonRequestParser {
         Supplier<Reader> text = readers(json);
         try {
             checkSyntax(text.get());
-            if (json.indexOf(json.readerIndex(), json.writerIndex(), (byte) '\\') < 0) {
+            if (json.bytesBefore((byte) '\\') < 0 && json.bytesBefore((byte) '\n') < 0) {
                 PARSER.merge(text.get(), request);
-            } else { // a line break in a string is an escape
+            } else {
                 PARSER.merge(withUnwrappedBase64(text.get(), request.getDescriptorForType()), request);
             }
         } catch (IOException e) {

@@ -27,7 +27,7 @@ class JsonRequestParserTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"\\n", "\\r\\n", "\\u000a"})
+    @ValueSource(strings = {"\\n", "\\r\\n", "\\u000a", "\n"})
     void base64_may_be_wrapped_at_any_depth(String lineBreak) throws StatusException {
         for (int size : new int[] {1, 57, 58, 200, 20_000}) {
             byte[] value = new byte[size];

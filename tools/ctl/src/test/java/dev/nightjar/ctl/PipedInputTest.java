@@ -110,6 +110,17 @@ class PipedInputTest {
         assertRefused(new ByteArrayInputStream("a\n\nput a b\n\n\n".getBytes(UTF_16)), command, "not UTF-8 text");
     }
 
+    @ParameterizedTest
+    @CsvSource({"put a, pw;b", "txn, pw;;put a b;"})
+    void password_precedes_the_other_input(String command, String text) {
+        server.script(List.of(List.of("< token: \"t\""), List.of("< header { revision: 7 }")));
+
+        assertThat(run(lines(text), "--user=ann " + command)).as(ctl.err.text()).isZero();
+
+        assertThat(server.requests().getFirst()).contains("password: \"pw\"");
+        assertThat(server.requests().getLast()).contains("value: \"b\"");
+    }
+
     @Test
     void password_is_the_visible_line() {
         assertThat(run(lines("\ufeffcorrect horse \r;"), "user passwd ann --interactive=false"))

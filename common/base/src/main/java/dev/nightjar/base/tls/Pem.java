@@ -115,7 +115,7 @@ public final class Pem {
             UserInput.text(pem);
             return "no " + block + " found";
         } catch (UserInput.InvalidException e) {
-            return "no " + block + " found: the file is in DER format, or " + e.getMessage();
+            return "no " + block + " found: the file is " + e.getMessage() + ". If it is DER, convert it to PEM";
         }
     }
 

@@ -114,7 +114,8 @@ final class PairParser {
             return ByteString.copyFromUtf8(text);
         }
         try {
-            return ByteString.copyFrom(Base64.getDecoder().decode(text.replace("\n", "")));
+            return ByteString.copyFrom(
+                    Base64.getDecoder().decode(text.replace("\n", "").replace(" ", "")));
         } catch (IllegalArgumentException e) {
             throw new ExportFormatException(number, "the text after !!binary is not Base64");
         }

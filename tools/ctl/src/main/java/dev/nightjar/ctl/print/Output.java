@@ -18,8 +18,12 @@ import java.nio.charset.StandardCharsets;
 /** Writes UTF-8 text and raw bytes to standard output and standard error. */
 public final class Output {
 
+    /** A failed write shows only in a flush, and each further write would try again. */
+    private static final int FLUSH_INTERVAL_BYTES = 64 << 10;
+
     private final PrintStream out;
     private final PrintStream err;
+    private long uncheckedBytes;
 
     public Output(PrintStream out, PrintStream err) {
         this.out = out;
@@ -43,6 +47,7 @@ public final class Output {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+        written(bytes.size());
     }
 
     /** Returns a buffered writer to standard output, for text of any length. The caller must flush it. */
@@ -68,5 +73,14 @@ public final class Output {
 
     private void bytes(byte[] bytes) {
         out.write(bytes, 0, bytes.length);
+        written(bytes.length);
+    }
+
+    private void written(int bytes) {
+        uncheckedBytes += bytes;
+        if (uncheckedBytes >= FLUSH_INTERVAL_BYTES) {
+            uncheckedBytes = 0;
+            flush();
+        }
     }
 }

@@ -102,6 +102,7 @@ public final class GetCommand extends CtlCommand {
             }
             try (RangeSpool range = read(connection, request, context.maxResponseBytes() > 0)) {
                 range.print(printer);
+                context.output().flush();
             }
         }
     }

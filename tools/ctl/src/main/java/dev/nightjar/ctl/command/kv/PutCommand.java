@@ -12,6 +12,7 @@ import dev.nightjar.ctl.command.Arguments;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CtlCommand;
 import dev.nightjar.ctl.connection.Connection;
+import dev.nightjar.ctl.connection.ConnectionOptions;
 import dev.nightjar.ctl.connection.CtlException;
 import dev.nightjar.ctl.connection.ExitCode;
 import dev.nightjar.ctl.print.Printer;
@@ -59,9 +60,11 @@ public final class PutCommand extends CtlCommand {
 
     @Override
     protected void run(CommandContext context) {
+        var _ = key(); // wrong arguments fail before a prompt
+        ConnectionOptions options = context.connectionOptions(); // a password precedes the value
         PutRequest request = request(context.console().in());
         Printer printer = context.printer(Printer.Kind.KV);
-        try (Connection connection = context.connect()) {
+        try (Connection connection = Connection.open(options)) {
             printer.put(connection.kv().put(request));
         }
     }

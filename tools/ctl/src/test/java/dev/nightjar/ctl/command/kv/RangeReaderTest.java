@@ -60,6 +60,17 @@ class RangeReaderTest {
         assertThatThrownBy(this::print).hasMessageContaining("compacted");
     }
 
+    @Test
+    void printing_ends_when_the_output_is_closed() {
+        var closed = new PrintStream(new ByteArrayOutputStream(), false, StandardCharsets.UTF_8);
+        closed.close();
+
+        try (RangeSpool spool = new RangeReader(this::range).read(request.build())) {
+            Printer printer = OutputFormat.SIMPLE.printer(Printer.Kind.KV, new Output(closed, closed), false);
+            assertThatThrownBy(() -> spool.print(printer)).hasMessageContaining("cannot write to standard output");
+        }
+    }
+
     private RangeResponse print() throws IOException {
         var bytes = new ByteArrayOutputStream();
         var out = new PrintStream(bytes, false, StandardCharsets.UTF_8);
