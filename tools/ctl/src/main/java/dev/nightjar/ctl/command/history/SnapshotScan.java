@@ -35,8 +35,7 @@ final class SnapshotScan {
     private static final ByteString ZERO = ByteString.copyFrom(new byte[1]);
 
     /** A parsed listing takes several times its size on the wire. */
-    private static final int MAX_LISTING_BYTES =
-            Math.clamp(Runtime.getRuntime().maxMemory() / 16, 1, Integer.MAX_VALUE);
+    private static final int MAX_LISTING_BYTES = 16 << 20;
 
     private final Connection connection;
     private final List<KeyRange> ranges;
