@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Reads a {@link Snapshot}, even if its revision is compacted meanwhile. Thread-safe.
  *
- * <p>The pages are read without waiting for whoever uses the keys. After a compaction, the rest is read from the latest
+ * <p>Pages are spooled, so a slow consumer does not delay the scan. After a compaction, the rest is read from the latest
  * state, of which only the keys that have not changed since the snapshot's revision are kept. If that gives as many keys
  * as the revision had, the snapshot is complete. Otherwise, it can move to the latest revision: one transaction lists
  * all keys without their values, and the changed ones with them.
