@@ -79,6 +79,12 @@ abstract class ControlsContract {
                 .toList();
     }
 
+    /** A member logs an alarm on its next tick, so a test that clears the alarm sooner would not see the line's level. */
+    private static void awaitAlarmInLog(NightjarCluster cluster) {
+        await().atMost(Duration.ofSeconds(60))
+                .until(() -> cluster.log().stream().anyMatch(line -> line.contains("an alarm is active")));
+    }
+
     @AfterAll
     void close() {
         cluster.close();
@@ -315,6 +321,7 @@ abstract class ControlsContract {
             cluster.raiseNoSpace();
             assertThatThrownBy(() -> client.put("key", "")).hasMessageContaining("database space exceeded");
             assertThat(client.getLocally("seed")).contains("value");
+            awaitAlarmInLog(cluster);
 
             cluster.clearNoSpace();
             client.put("key", "");
@@ -353,7 +360,8 @@ abstract class ControlsContract {
             String value = "x".repeat(100_000);
             assertThatThrownBy(() -> IntStream.range(0, 100).forEach(i -> small.put("key", value)))
                     .hasMessageContaining("database space exceeded");
-            assertThat(warningsOf(small)).anyMatch(line -> line.contains("raising alarm"));
+            awaitAlarmInLog(small);
+            assertThat(warningsOf(small)).isNotEmpty().allMatch(line -> line.contains("raising alarm"));
 
             small.reset();
 

@@ -43,6 +43,8 @@ final class MemberLog implements ServerLog.Listener {
             "failed to apply a configuration change",
             "leadership transfer failed",
             "writes are pending, but none is being committed",
+            // The test has raised an alarm. A member that raises one itself reports the cause separately.
+            "an alarm is active",
             // The JVM is cold, the machine is shared, or the test has paused a member.
             "apply request took too long",
             "request stats",
