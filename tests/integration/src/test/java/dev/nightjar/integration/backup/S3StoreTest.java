@@ -166,9 +166,10 @@ class S3StoreTest extends ObjectStoreContract {
                 calls.add(threads.submit(() -> list(store)));
                 calls.add(threads.submit(() -> read(store, NAME)));
 
+                // Less than two timeouts. That of a large upload starts after the JDK's 5 s wait for "100 Continue".
                 Await.until(
                         "all have ended",
-                        Duration.ofSeconds(40),
+                        Duration.ofSeconds(55),
                         () -> calls.stream().allMatch(Future::isDone));
                 assertThat(calls)
                         .allSatisfy(call -> assertThat(call.exceptionNow())
