@@ -121,6 +121,19 @@ class PipedInputTest {
         assertThat(server.requests().getLast()).contains("value: \"b\"");
     }
 
+    @ParameterizedTest
+    @CsvSource({"put a, first;second", "put a, ;second", "txn, mod(\"a\") = \"0\";;put a b;", "txn, ;;put a b;"})
+    void first_line_is_not_dropped_as_a_password_that_nobody_checks(String command, String text) {
+        server.script(List.of(
+                List.of("<! FAILED_PRECONDITION etcdserver: authentication is not enabled"),
+                List.of("< header { revision: 7 }")));
+
+        assertThat(run(lines(text), "--user=ann " + command)).isNotZero();
+
+        assertThat(ctl.err.text()).contains("first line", "ETCDCTL_PASSWORD");
+        assertThat(server.requests()).noneMatch(request -> request.startsWith("KV/"));
+    }
+
     @Test
     void password_is_the_visible_line() {
         assertThat(run(lines("\ufeffcorrect horse \r;"), "user passwd ann --interactive=false"))

@@ -213,6 +213,20 @@ public final class CommandContext {
         return Connection.open(connectionOptions(new PasswordReader(console, console.err())));
     }
 
+    /**
+     * Opens a connection for a command that has read standard input after {@link #connectionOptions()}. Only a login shows
+     * that the first line was a password, and not a part of the command's input.
+     */
+    public Connection connectAfterInput(ConnectionOptions options) {
+        Connection connection = Connection.open(options);
+        if (promptsForPassword() && !connection.isLoggedIn()) {
+            connection.close();
+            throw CtlException.badArguments("the first line of the input was read as the user's password, but it is"
+                    + " empty or authentication is not enabled; omit the user, or set ETCDCTL_PASSWORD");
+        }
+        return connection;
+    }
+
     /** Returns whether {@link #connectionOptions()} would read a password from standard input. */
     public boolean promptsForPassword() {
         return token.isEmpty() && password == null && user != null && !user.isEmpty() && !user.contains(":");

@@ -85,6 +85,11 @@ public final class Connection implements AutoCloseable {
         return connection;
     }
 
+    /** Returns false if there are no credentials, or if the cluster ignores them because authentication is disabled. */
+    public boolean isLoggedIn() {
+        return !token().isEmpty();
+    }
+
     public KVGrpc.KVBlockingStub kv() {
         return withDeadline(KVGrpc.newBlockingStub(channel));
     }

@@ -64,7 +64,8 @@ public final class PutCommand extends CtlCommand {
         ConnectionOptions options = context.connectionOptions(); // a password precedes the value
         PutRequest request = request(context.console().in());
         Printer printer = context.printer(Printer.Kind.KV);
-        try (Connection connection = Connection.open(options)) {
+        boolean readInput = arguments.size() == 1 && !ignoreValue;
+        try (Connection connection = readInput ? context.connectAfterInput(options) : Connection.open(options)) {
             printer.put(connection.kv().put(request));
         }
     }
