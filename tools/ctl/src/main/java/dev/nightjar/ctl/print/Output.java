@@ -8,7 +8,9 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.ctl.connection.CtlException;
 import dev.nightjar.ctl.connection.ExitCode;
 import java.io.BufferedWriter;
+import java.io.FilterOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.io.OutputStreamWriter;
 import java.io.PrintStream;
 import java.io.UncheckedIOException;
@@ -52,7 +54,14 @@ public final class Output {
 
     /** Returns a buffered writer to standard output, for text of any length. The caller must flush it. */
     Writer writer() {
-        return new BufferedWriter(new OutputStreamWriter(out, StandardCharsets.UTF_8));
+        OutputStream counting = new FilterOutputStream(out) {
+            @Override
+            public void write(byte[] bytes, int offset, int length) throws IOException {
+                out.write(bytes, offset, length);
+                written(length);
+            }
+        };
+        return new BufferedWriter(new OutputStreamWriter(counting, StandardCharsets.UTF_8));
     }
 
     void errorLine(String text) {

@@ -18,11 +18,14 @@ import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import io.grpc.Status;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** The range has 1,000 keys and 10 MB, and each key has changed at the revision that is read. */
 class RangeReaderTest {
@@ -60,15 +63,23 @@ class RangeReaderTest {
         assertThatThrownBy(this::print).hasMessageContaining("compacted");
     }
 
-    @Test
-    void printing_ends_when_the_output_is_closed() {
-        var closed = new PrintStream(new ByteArrayOutputStream(), false, StandardCharsets.UTF_8);
-        closed.close();
+    @ParameterizedTest
+    @EnumSource(names = {"SIMPLE", "JSON", "PROTOBUF", "FIELDS"})
+    void printing_ends_when_the_output_is_closed(OutputFormat format) {
+        var attempted = new AtomicLong();
+        var closed = new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8) {
+            @Override
+            public void write(byte[] bytes, int offset, int length) {
+                attempted.addAndGet(length);
+                setError();
+            }
+        };
 
         try (RangeSpool spool = new RangeReader(this::range).read(request.build())) {
-            Printer printer = OutputFormat.SIMPLE.printer(Printer.Kind.KV, new Output(closed, closed), false);
+            Printer printer = format.printer(Printer.Kind.KV, new Output(closed, closed), false);
             assertThatThrownBy(() -> spool.print(printer)).hasMessageContaining("cannot write to standard output");
         }
+        assertThat(attempted).hasValueLessThan(1 << 20);
     }
 
     private RangeResponse print() throws IOException {
