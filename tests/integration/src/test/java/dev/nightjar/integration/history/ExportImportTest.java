@@ -343,6 +343,11 @@ class ExportImportTest {
         api.put("app/unrelated", "");
         assertThat(ctl(command).code()).isZero();
         api.delete("app/flag");
+        for (int i = 0; i < 4; i++) { // so that the deletion is not on the first page of the log
+            String large = "app/" + "k".repeat(1 << 20);
+            api.put(large, "");
+            api.delete(large);
+        }
 
         assertThat(ctl(command).err()).contains("changes made after the review");
         assertThat(state()).containsOnlyKeys("app/unrelated");

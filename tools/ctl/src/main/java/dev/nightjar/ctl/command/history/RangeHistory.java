@@ -17,6 +17,7 @@ import dev.nightjar.ctl.connection.KeyRange;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import dev.nightjar.proto.mvccpb.KeyValue;
+import dev.nightjar.proto.v1.LogEntry;
 import dev.nightjar.proto.v1.LogRequest;
 import dev.nightjar.proto.v1.LogResponse;
 import io.grpc.Status;
@@ -107,24 +108,30 @@ final class RangeHistory {
         }
     }
 
-    boolean logsChangeAfter(long revision) {
-        return ranges.stream().anyMatch(range -> logsChangeAfter(revision, range));
-    }
-
-    /** Returns whether {@code History.Log} has a change of a range after a revision. It is false on etcd, which has no log. */
-    boolean logsChangeAfter(long revision, KeyRange range) {
-        LogRequest.Builder request =
-                LogRequest.newBuilder().setMinRevision(revision + 1).setLimit(1);
-        request.getRangeBuilder().setKey(range.key()).setRangeEnd(range.end());
+    /** Passes on the key of each deletion after a revision, in any order. It finds none on etcd, which has no log. */
+    void forEachDeletionAfter(long revision, Consumer<ByteString> action) {
         try {
-            LogResponse page = connection.historyWithoutDeadline().log(request.build());
-            return page.getEntriesCount() > 0 || page.getMore();
+            ranges.forEach(range -> forEachDeletionAfter(revision, range, action));
         } catch (StatusRuntimeException e) {
             if (e.getStatus().getCode() != Status.Code.UNIMPLEMENTED) {
                 throw e;
             }
-            return false;
         }
+    }
+
+    private void forEachDeletionAfter(long revision, KeyRange range, Consumer<ByteString> action) {
+        LogRequest.Builder request = LogRequest.newBuilder().setMinRevision(revision + 1);
+        request.getRangeBuilder().setKey(range.key()).setRangeEnd(range.end());
+        LogResponse page;
+        do {
+            page = connection.historyWithoutDeadline().log(request.build());
+            for (LogEntry entry : page.getEntriesList()) {
+                if (entry.getVersion() == 0) {
+                    action.accept(entry.getKey());
+                }
+                request.setMaxRevision(entry.getRevision()).setAfterKey(entry.getKey());
+            }
+        } while (page.getMore());
     }
 
     /** Returns whether another range has keys at a revision. It is false if the user may not read the range. */

@@ -8,7 +8,6 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.cli.Moment;
 import dev.nightjar.ctl.connection.CtlException;
 import dev.nightjar.ctl.connection.ExitCode;
-import dev.nightjar.ctl.connection.KeyRange;
 import dev.nightjar.proto.mvccpb.KeyValue;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
@@ -42,10 +41,9 @@ final class Review implements AutoCloseable {
 
     private final @Nullable Mark mark;
     private final @Nullable MessageDigest plan;
-    private final RangeHistory history;
 
-    /** Whether a key that is absent at both revisions may have existed in between. */
-    private final boolean hasLaterChanges;
+    /** Finds a key that is absent at both revisions, but has existed in between. */
+    private final DeletedKeys deleted;
 
     /** The keys at the reviewed revision; null without a mark, or after a compaction. */
     private final @Nullable Snapshot reviewed;
@@ -58,14 +56,14 @@ final class Review implements AutoCloseable {
     /** @param mark null if any plan may be applied */
     Review(@Nullable Mark mark, boolean dryRun, RangeHistory history, Snapshot current) {
         this.mark = mark;
-        this.history = history;
         if (mark != null && mark.revision() > current.revision()) {
             throw refusal(new Moment(mark.revision(), null).describeFuture("--reviewed-at", current.revision())
                     + "; the review may be from another cluster");
         }
         plan = dryRun || mark != null ? sha256() : null;
         digest(ByteString.copyFromUtf8(Long.toString(current.clusterId())));
-        hasLaterChanges = mark != null && history.logsChangeAfter(mark.revision());
+        long since = mark == null ? current.revision() : mark.revision();
+        deleted = new DeletedKeys(action -> history.forEachDeletionAfter(since, action), DeletedKeys.MAX_BYTES);
         reviewed = mark == null ? null : history.readUnlessCompacted(mark.revision());
         nextReviewed = reviewed == null ? null : reviewed.keys().next();
     }
@@ -91,10 +89,7 @@ final class Review implements AutoCloseable {
         }
         unknown += current == null && reviewed == null ? 1 : 0;
         boolean changed = current == null
-                ? existed(write.key())
-                        || (hasLaterChanges
-                                && history.logsChangeAfter(
-                                        mark.revision(), new KeyRange(write.key(), ByteString.EMPTY)))
+                ? existed(write.key()) || deleted.contains(write.key())
                 : current.getModRevision() > mark.revision();
         if (!changed) {
             return null;
