@@ -63,12 +63,16 @@ final class ArchiveKey {
         }
         byte[] exact = Arrays.copyOf(content, length);
         try {
-            String visible =
-                    UserInput.text(content).strip().lines().map(String::strip).collect(Collectors.joining("\n"));
-            if (visible.length() < MIN_FILE_BYTES - "\r\n".length()) { // the white space makes up the key
+            byte[] visible = UserInput.text(content)
+                    .strip()
+                    .lines()
+                    .map(String::strip)
+                    .collect(Collectors.joining("\n"))
+                    .getBytes(StandardCharsets.UTF_8);
+            if (visible.length < MIN_FILE_BYTES - "\r\n".length()) { // the white space makes up the key
                 return List.of(of(exact, true));
             }
-            return List.of(of(visible.getBytes(StandardCharsets.UTF_8), true), of(exact, true));
+            return List.of(of(visible, true), of(exact, true));
         } catch (UserInput.InvalidException _) {
             return List.of(of(exact, false));
         }

@@ -244,6 +244,18 @@ class DamagedArchiveTest extends ArchiveFixture {
     }
 
     @Test
+    void length_of_a_passphrase_counts_in_bytes() throws IOException {
+        String key = "\u044f".repeat(16);
+        int id = ArchiveKey.read(Files.writeString(directory.resolve("key"), key))
+                .getFirst()
+                .id();
+
+        assertThat(ArchiveKey.read(Files.writeString(directory.resolve("key"), "\ufeff" + key + " \r\n")))
+                .extracting(ArchiveKey::id)
+                .startsWith(id);
+    }
+
+    @Test
     void key_file_must_be_long_enough_and_may_be_saved_by_any_editor() throws IOException {
         useKey("k");
         putAndBackUp(member, "1");
