@@ -14,6 +14,7 @@ import com.google.gson.stream.JsonReader;
 import com.google.gson.stream.MalformedJsonException;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import io.grpc.Status;
@@ -43,10 +44,10 @@ final class JsonRequestParser {
         Supplier<Reader> text = readers(json);
         try {
             checkSyntax(text.get());
-            if (json.bytesBefore((byte) '\\') < 0 && json.bytesBefore((byte) '\n') < 0) {
+            try {
                 PARSER.merge(text.get(), request);
-            } else {
-                PARSER.merge(withUnwrappedBase64(text.get(), request.getDescriptorForType()), request);
+            } catch (InvalidProtocolBufferException _) { // any other error occurs again
+                PARSER.merge(withUnwrappedBase64(text.get(), request.getDescriptorForType()), request.clear());
             }
         } catch (IOException e) {
             throw Status.INVALID_ARGUMENT
