@@ -122,7 +122,14 @@ class PipedInputTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"put a, first;second", "put a, ;second", "txn, mod(\"a\") = \"0\";;put a b;", "txn, ;;put a b;"})
+    @CsvSource(delimiter = '|', textBlock = """
+            put a    | first;second
+            put a    | ;second
+            txn      | mod("a") = "0";;put a b;
+            txn      | ;;put a b;
+            txn -i   | mod("a") = "0";;put a b;;;
+            watch -i | watch a;
+            """)
     void first_line_is_not_dropped_as_a_password_that_nobody_checks(String command, String text) {
         server.script(List.of(
                 List.of("<! FAILED_PRECONDITION etcdserver: authentication is not enabled"),

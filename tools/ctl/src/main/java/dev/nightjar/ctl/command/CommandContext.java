@@ -214,10 +214,10 @@ public final class CommandContext {
     }
 
     /**
-     * Opens a connection for a command that has read standard input after {@link #connectionOptions()}. Only a login shows
+     * Opens a connection for a command that reads standard input after {@link #connectionOptions()}. Only a login shows
      * that the first line was a password, and not a part of the command's input.
      */
-    public Connection connectAfterInput(ConnectionOptions options) {
+    public Connection connectForInput(ConnectionOptions options) {
         Connection connection = Connection.open(options);
         if (promptsForPassword() && !connection.isLoggedIn()) {
             connection.close();

@@ -17,6 +17,7 @@ import dev.nightjar.ctl.connection.KeyRange;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import dev.nightjar.proto.mvccpb.KeyValue;
+import dev.nightjar.proto.v1.Event;
 import dev.nightjar.proto.v1.LogEntry;
 import dev.nightjar.proto.v1.LogRequest;
 import dev.nightjar.proto.v1.LogResponse;
@@ -126,7 +127,7 @@ final class RangeHistory {
         do {
             page = connection.historyWithoutDeadline().log(request.build());
             for (LogEntry entry : page.getEntriesList()) {
-                if (entry.getVersion() == 0) {
+                if (entry.getType() == Event.Type.DELETE) {
                     action.accept(entry.getKey());
                 }
                 request.setMaxRevision(entry.getRevision()).setAfterKey(entry.getKey());

@@ -65,7 +65,7 @@ public final class PutCommand extends CtlCommand {
         PutRequest request = request(context.console().in());
         Printer printer = context.printer(Printer.Kind.KV);
         boolean readInput = arguments.size() == 1 && !ignoreValue;
-        try (Connection connection = readInput ? context.connectAfterInput(options) : Connection.open(options)) {
+        try (Connection connection = readInput ? context.connectForInput(options) : Connection.open(options)) {
             printer.put(connection.kv().put(request));
         }
     }

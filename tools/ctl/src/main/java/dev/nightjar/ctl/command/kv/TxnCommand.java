@@ -45,7 +45,7 @@ public final class TxnCommand extends CtlCommand {
         Printer printer = context.printer(Printer.Kind.KV);
         ConnectionOptions options = context.connectionOptions(); // a password precedes the transaction
         TxnRequest request = new TxnInput(context.console(), interactive).read();
-        try (Connection connection = interactive ? Connection.open(options) : context.connectAfterInput(options)) {
+        try (Connection connection = context.connectForInput(options)) {
             TxnResponse response = connection.kv().txn(request);
             printer.txn(response);
             if (response.getSucceeded() && request.getSuccessCount() == 0 && request.getFailureCount() > 0) {

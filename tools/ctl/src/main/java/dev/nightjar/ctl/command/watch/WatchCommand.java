@@ -66,7 +66,8 @@ public final class WatchCommand extends CtlCommand {
         Printer printer = context.printer(Printer.Kind.KV);
         List<WatchTarget> targets =
                 interactive ? List.of() : List.of(target(context.console().environment()));
-        try (Connection connection = context.connect()) {
+        try (Connection connection =
+                interactive ? context.connectForInput(context.connectionOptions()) : context.connect()) {
             WatchRunner runner = new WatchRunner(connection, printer, context.console());
             if (interactive) {
                 runner.readRequests(new LineReader(context.console().in()));
