@@ -66,17 +66,26 @@ final class InProcessCall implements RawCall, CallAccount.Owner, RequestReservat
         try {
             rejection = connection.add(this);
         } catch (Error e) {
-            responses.end(InProcessConnection.CLOSED);
+            reject(InProcessConnection.CLOSED);
             throw e;
         }
         if (rejection != null) {
-            responses.end(rejection);
+            reject(rejection);
             return;
         }
         open = true;
         connection.observer().callStarted(method);
         runGuarded(() -> listener = handler.start(this, headers));
         runGuarded(this::deliver);
+    }
+
+    /**
+     * Ends a call that has not opened, and drops its request, which the caller's responses would keep alive. Any thread may
+     * call this instead of {@link #start}.
+     */
+    void reject(Status status) {
+        request = null;
+        responses.end(status);
     }
 
     private void deliver() {

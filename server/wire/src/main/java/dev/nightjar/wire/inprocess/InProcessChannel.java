@@ -66,15 +66,15 @@ public final class InProcessChannel {
         InProcessCall call = new InProcessCall(connection, method, request, maxResponseBytes);
         RawHandler handler = handlers.get(method);
         if (handler == null) {
-            call.responses().end(Status.UNIMPLEMENTED.withDescription("unknown method " + method));
+            call.reject(Status.UNIMPLEMENTED.withDescription("unknown method " + method));
         } else if (request.length > maxMessageBytes) {
             String text = "request is too large (" + request.length + " vs. " + maxMessageBytes + " bytes)";
-            call.responses().end(Status.INVALID_ARGUMENT.withDescription(text));
+            call.reject(Status.INVALID_ARGUMENT.withDescription(text));
         } else {
             Http2Headers headers = new DefaultHttp2Headers(false, 2);
             metadata.forEach(headers::add);
             if (!connection.execute(() -> call.start(handler, headers))) {
-                call.responses().end(InProcessConnection.CLOSED);
+                call.reject(InProcessConnection.CLOSED);
             }
         }
         return call.responses();
@@ -164,7 +164,7 @@ public final class InProcessChannel {
         /** Tells the callers, but not the handlers, if the event loop could not close the connection. Thread-safe. */
         void abandon() {
             closed = true;
-            calls.forEach(call -> call.responses().end(CLOSED));
+            calls.forEach(call -> call.reject(CLOSED));
         }
 
         private void failAll(Status status) {

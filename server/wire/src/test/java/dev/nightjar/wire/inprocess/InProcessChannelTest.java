@@ -14,12 +14,16 @@ import dev.nightjar.wire.memory.Resource;
 import dev.nightjar.wire.memory.ResourcePool;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
+import java.lang.ref.Reference;
+import java.lang.ref.WeakReference;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class InProcessChannelTest {
     private static final long TIMEOUT = TimeUnit.MINUTES.toNanos(1);
@@ -80,6 +84,29 @@ class InProcessChannelTest {
         assertEnds(start(channel), Status.Code.UNAVAILABLE);
         loops.close();
         assertEnds(start(channel), Status.Code.UNAVAILABLE);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "test/Unknown, 1, false, UNIMPLEMENTED",
+        "test/Call, 1048577, false, INVALID_ARGUMENT",
+        "test/Call, 1, true, UNAVAILABLE"
+    })
+    void rejected_call_does_not_keep_its_request(String method, int bytes, boolean closed, Status.Code code)
+            throws Exception {
+        InProcessChannel channel = channel((call, message) -> {});
+        if (closed) {
+            channel.close();
+        }
+        byte[] request = new byte[bytes];
+        var reference = new WeakReference<>(request);
+        InProcessResponses responses = channel.call(method, Map.of(), request);
+        request = null;
+
+        assertEnds(responses, code);
+        System.gc();
+        assertThat(reference.refersTo(null)).isTrue();
+        Reference.reachabilityFence(responses);
     }
 
     private static void assertEnds(InProcessResponses responses, Status.Code code) throws Exception {
