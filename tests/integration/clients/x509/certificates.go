@@ -42,6 +42,9 @@ func (c *chain) newEntity(commonName string) entity {
 		tag = pick[byte](tag, asn1.TagIA5String, asn1.TagT61String, asn1.TagBMPString, asn1.TagNumericString, asn1.TagGeneralString)
 		commonName += pick("", "_", "*", "é", "\xff")
 	}
+	if tag == asn1.TagGeneralString {
+		c.Lenient = true // Go ignores a value of this type, whereas the JDK would decode it to a user name
+	}
 	e := entity{sequence(der(0x31, sequence(oid(2, 5, 4, 3), c.mutate(text(tag, commonName))))), pick(fastKeys...)}
 	if c.vary(fields, 6) {
 		e.key = pick(slowKeys...)
@@ -183,7 +186,6 @@ func (c *chain) alternativeName() []byte {
 		link = pick("urn:a:b", "a/b", ":a", "1:a", "https://[::1]/", "https://a:b/", "https://a/%zz", "https://a/b c", "file:///a")
 	}
 	if chance(25) {
-		c.Lenient = true // Go does not apply excluded IPv6 networks to this address
 		return der(ip, net.ParseIP("::ffff:10.1.2.3"))
 	}
 	if chance(12) {

@@ -8,6 +8,7 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
 import java.security.cert.X509Certificate;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -65,9 +66,15 @@ public record GeneralName(int tag, byte[] value) {
     /** Throws {@link IllegalArgumentException} if this is not a valid alternative name. */
     void checkSyntax() {
         Der.require(!isSupported() || text().chars().allMatch(c -> c < 0x80), "alternative name");
+        Der.require(!isIpv4Mapped(), "alternative name: an IPv4-mapped IPv6 address");
         if (tag == URI) {
             uriHost();
         }
+    }
+
+    /** Go rejects such an address or network, because it is unclear whether it belongs to IPv4 or to IPv6. */
+    boolean isIpv4Mapped() {
+        return tag == IP && HexFormat.of().formatHex(value).startsWith("00000000000000000000ffff");
     }
 
     /**

@@ -9,7 +9,6 @@ import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
@@ -28,8 +27,8 @@ final class NameConstraints {
     private static final int MAX_COMPARISONS = 250_000;
 
     /** The local part, quoted or not, and the domain of an address (RFC 2821, 4.1.2). */
-    private static final Pattern MAILBOX =
-            Pattern.compile("(?:\"((?:[ !#-\\[\\]-~]|\\\\[ -~])*+)\"|((?:[\\w!#$%&'*+/=?^`{|}~.-]|\\\\[ -~])++))@(.*)");
+    private static final Pattern MAILBOX = Pattern.compile(
+            "(?:\"((?:[ !#-\\[\\]-~]|\\\\[ -~])*+)\"|((?:[\\w!#$%&'*+/=?^`{|}~.-]|\\\\[ -~])++))@([^@]*)");
 
     private static final Pattern IP_LITERAL =
             Pattern.compile("\\d+\\.\\d+\\.\\d+\\.\\d+|(\\p{XDigit}*:){2}[\\p{XDigit}:.]*");
@@ -57,7 +56,7 @@ final class NameConstraints {
             int length = base.value().length;
             BigInteger mask = new BigInteger(1, Arrays.copyOfRange(base.value(), length / 2, length));
             boolean isPrefix = mask.signum() == 0 || mask.bitCount() + mask.getLowestSetBit() == length / 2 * Byte.SIZE;
-            return (length == 8 || length == 32) && isPrefix;
+            return (length == 8 || length == 32) && isPrefix && !base.isIpv4Mapped();
         }
         String text = base.text();
         if (base.tag() == GeneralName.EMAIL && text.contains("@")) {
@@ -87,10 +86,7 @@ final class NameConstraints {
         for (GeneralName name : names) {
             String domain = domain(name);
             List<GeneralName> allowed = ofType(permitted, name);
-            if (!allowed.isEmpty()
-                    && allowed.stream()
-                            .noneMatch(
-                                    base -> matches(base, name, domain) && isIpv4Mapped(base) == isIpv4Mapped(name))) {
+            if (!allowed.isEmpty() && allowed.stream().noneMatch(base -> matches(base, name, domain))) {
                 throw unauthorized(describe(name) + " is not permitted by any constraint");
             }
             if (ofType(excluded, name).stream()
@@ -98,12 +94,6 @@ final class NameConstraints {
                 throw unauthorized(describe(name) + " is excluded by a constraint");
             }
         }
-    }
-
-    /** Such an address identifies an IPv4 host, so a wider IPv6 network does not permit it. */
-    private static boolean isIpv4Mapped(GeneralName name) {
-        return name.tag() == GeneralName.IP
-                && HexFormat.of().formatHex(name.value()).startsWith("00000000000000000000ffff");
     }
 
     private static List<GeneralName> ofType(List<GeneralName> bases, GeneralName name) {
