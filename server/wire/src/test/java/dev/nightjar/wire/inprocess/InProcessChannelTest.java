@@ -103,10 +103,13 @@ class InProcessChannelTest {
         InProcessResponses responses = channel.call(method, Map.of(), request);
         request = null;
 
-        assertEnds(responses, code);
-        System.gc();
-        assertThat(reference.refersTo(null)).isTrue();
-        Reference.reachabilityFence(responses);
+        try {
+            assertEnds(responses, code);
+            System.gc();
+            assertThat(reference.refersTo(null)).isTrue();
+        } finally {
+            Reference.reachabilityFence(responses);
+        }
     }
 
     private static void assertEnds(InProcessResponses responses, Status.Code code) throws Exception {
