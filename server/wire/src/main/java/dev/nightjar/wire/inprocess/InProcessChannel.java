@@ -164,7 +164,7 @@ public final class InProcessChannel {
         /** Tells the callers, but not the handlers, if the event loop could not close the connection. Thread-safe. */
         void abandon() {
             closed = true;
-            calls.forEach(call -> call.reject(CLOSED));
+            calls.forEach(call -> call.responses().end(CLOSED));
         }
 
         private void failAll(Status status) {
