@@ -170,7 +170,7 @@ public final class Archive implements AutoCloseable {
      * @param oldKeyFiles further keys for reading, among which may be {@link #NO_KEY}
      */
     public static Archive open(ArchiveUrl url, @Nullable Path keyFile, List<String> oldKeyFiles) throws IOException {
-        return new Archive(url, url.open(RETRY_TIME), keyFile, oldKeyFiles);
+        return new Archive(url, ObjectStore.of(url, RETRY_TIME), keyFile, oldKeyFiles);
     }
 
     /**
@@ -178,7 +178,7 @@ public final class Archive implements AutoCloseable {
      * uploads over to another member.
      */
     public static Archive openForUploader(BackupConfig config) throws IOException {
-        return new Archive(config.url(), config.url().open(), config.keyFile(), config.oldKeyFiles());
+        return new Archive(config.url(), ObjectStore.of(config.url()), config.keyFile(), config.oldKeyFiles());
     }
 
     ArchiveUrl url() {

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * The settings of a member's continuous backup.
  *
  * @param keyFile null if files are not encrypted
- * @param oldKeyFiles further keys for reading; see {@link Archive#open}
+ * @param oldKeyFiles further keys for reading
  * @param interval between uploads of changes
  * @param baseInterval the age at which a base is replaced
  * @param retention how far back a restore must remain possible

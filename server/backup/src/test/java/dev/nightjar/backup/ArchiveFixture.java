@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.backup.objectstore.ArchiveUrl;
+import dev.nightjar.backup.objectstore.ObjectStore;
 import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.proto.v1.BackupStatus;
 import java.io.IOException;
@@ -68,7 +69,7 @@ abstract class ArchiveFixture implements Restore.Listener {
     final void createArchive() throws IOException {
         root = directory.resolve("archive");
         url = ArchiveUrl.parse(root.toUri().toString());
-        faults = new FaultyStore(url.open());
+        faults = new FaultyStore(ObjectStore.of(url));
         member = newMember("member");
     }
 

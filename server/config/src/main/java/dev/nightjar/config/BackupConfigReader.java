@@ -7,7 +7,6 @@ package dev.nightjar.config;
 import dev.nightjar.backup.BackupConfig;
 import dev.nightjar.backup.objectstore.ArchiveUrl;
 import dev.nightjar.base.GoDuration;
-import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -57,10 +56,9 @@ final class BackupConfigReader {
     private ArchiveUrl url(ServerConfig.Member member) throws ConfigException {
         try {
             ArchiveUrl url = ArchiveUrl.parse(flags.get(Flags.BACKUP_URL));
-            if (url.toString().startsWith("file:")) {
-                Path archive = Path.of(URI.create(url.toString()));
-                requireOutside(archive, member.dataDir().resolve("member"));
-                requireOutside(archive, member.walDir());
+            if (url instanceof ArchiveUrl.Directory archive) {
+                requireOutside(archive.path(), member.dataDir().resolve("member"));
+                requireOutside(archive.path(), member.walDir());
             }
             return url;
         } catch (IllegalArgumentException e) {

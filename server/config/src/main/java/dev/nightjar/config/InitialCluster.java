@@ -5,7 +5,6 @@
 package dev.nightjar.config;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import dev.nightjar.consensus.MemberId;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.ArrayList;
@@ -136,19 +135,6 @@ public record InitialCluster(SortedMap<String, List<ServerUrl>> members, String 
             }
         }
         return result;
-    }
-
-    /** Returns the ID of a listed member. */
-    public MemberId memberId(String name) {
-        List<ServerUrl> urls = members.get(name);
-        if (urls == null) {
-            throw new IllegalArgumentException("no member " + name + " in " + text());
-        }
-        return MemberIds.memberId(urls, token);
-    }
-
-    public long clusterId() {
-        return MemberIds.clusterId(members.keySet().stream().map(this::memberId).toList());
     }
 
     /** Returns the members in flag syntax. */

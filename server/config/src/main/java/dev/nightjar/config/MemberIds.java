@@ -34,6 +34,19 @@ public final class MemberIds {
         return new MemberId(firstEightBytes(sha1));
     }
 
+    /** Returns the ID of a listed member. */
+    public static MemberId memberId(InitialCluster cluster, String name) {
+        List<ServerUrl> urls = cluster.members().get(name);
+        if (urls == null) {
+            throw new IllegalArgumentException("no member " + name + " in " + cluster.text());
+        }
+        return memberId(urls, cluster.token());
+    }
+
+    public static long clusterId(InitialCluster cluster) {
+        return clusterId(cluster.members().keySet().stream().map(name -> memberId(cluster, name)).toList());
+    }
+
     /** Returns the first eight bytes of the SHA-1 of the big-endian member IDs in ascending unsigned order. */
     public static long clusterId(Collection<MemberId> members) {
         MessageDigest sha1 = sha1();

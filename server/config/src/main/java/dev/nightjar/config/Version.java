@@ -11,11 +11,5 @@ public final class Version {
     /** The etcd release that Nightjar is compatible with, reported to clients as the server version. */
     public static final String ETCD = "3.7.3";
 
-    /**
-     * The version of the peer protocol. Members with different values refuse each other. Raise it for any change of
-     * messages, log entries or Raft snapshots that the previous release cannot read or would apply differently.
-     */
-    public static final int PEER_PROTOCOL = 4;
-
     private Version() {}
 }

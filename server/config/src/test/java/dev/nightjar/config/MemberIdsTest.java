@@ -16,8 +16,8 @@ class MemberIdsTest {
     void default_member_has_the_same_ids_as_in_etcd() throws ConfigException {
         InitialCluster cluster = ServerConfig.of(Map.of()).cluster().initial();
 
-        assertThat(cluster.memberId("default")).isEqualTo(MemberId.parse("8e9e05c52164694d"));
-        assertThat(Long.toHexString(cluster.clusterId())).isEqualTo("cdf818194e3a8c32");
+        assertThat(MemberIds.memberId(cluster, "default")).isEqualTo(MemberId.parse("8e9e05c52164694d"));
+        assertThat(Long.toHexString(MemberIds.clusterId(cluster))).isEqualTo("cdf818194e3a8c32");
     }
 
     @Test
@@ -26,9 +26,9 @@ class MemberIdsTest {
                 "infra1=http://127.0.0.1:12380,infra2=http://127.0.0.1:22380,infra3=http://127.0.0.1:32380",
                 "etcd-cluster-1");
 
-        assertThat(cluster.memberId("infra1")).hasToString("8211f1d0f64f3269");
-        assertThat(cluster.memberId("infra2")).hasToString("91bc3c398fb3c146");
-        assertThat(cluster.memberId("infra3")).hasToString("fd422379fda50e48");
+        assertThat(MemberIds.memberId(cluster, "infra1")).hasToString("8211f1d0f64f3269");
+        assertThat(MemberIds.memberId(cluster, "infra2")).hasToString("91bc3c398fb3c146");
+        assertThat(MemberIds.memberId(cluster, "infra3")).hasToString("fd422379fda50e48");
     }
 
     @Test

@@ -6,6 +6,7 @@ package dev.nightjar.launcher;
 
 import dev.nightjar.base.tls.TlsFilesException;
 import dev.nightjar.config.ConfigException;
+import dev.nightjar.config.MemberIds;
 import dev.nightjar.config.ServerConfig;
 import dev.nightjar.member.NightjarServer;
 import dev.nightjar.member.StartupException;
@@ -112,7 +113,7 @@ final class DevCluster implements AutoCloseable {
         try {
             if (Identity.existsIn(directory)
                     && Identity.read(directory).clusterId()
-                            != config.cluster().initial().clusterId()) {
+                            != MemberIds.clusterId(config.cluster().initial())) {
                 throw new StartupException(
                         directory
                                 + " belongs to a cluster with other members or ports; repeat the flags of its first start, or use another --data-dir");

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.launcher;
 
-import dev.nightjar.backup.objectstore.ArchiveUrl;
+import dev.nightjar.backup.objectstore.ObjectStore;
 import dev.nightjar.cli.Platform;
 import dev.nightjar.cli.Suggestions;
 import dev.nightjar.cli.Terminal;
@@ -175,7 +175,7 @@ public final class Main {
     private int runSubcommand(List<String> arguments, Map<String, String> environment) {
         if (OFFLINE_COMMANDS.contains(arguments.getFirst())) {
             try {
-                Logging.startForCommand(ArchiveUrl.class.getPackageName()); // its warnings say why a command waits
+                Logging.startForCommand(ObjectStore.class.getPackageName()); // its warnings say why a command waits
             } catch (IOException e) {
                 reportLogFailure(e, LogFormat.TERMINAL);
                 return EXIT_FAILURE;

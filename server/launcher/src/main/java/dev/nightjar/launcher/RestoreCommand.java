@@ -5,6 +5,7 @@
 package dev.nightjar.launcher;
 
 import dev.nightjar.cli.ProgressBar;
+import dev.nightjar.config.MemoryPools;
 import dev.nightjar.config.ResourceBudget;
 import dev.nightjar.config.Version;
 import dev.nightjar.member.bootstrap.Bootstrap;
@@ -85,7 +86,7 @@ final class RestoreCommand extends Subcommand {
             MemorySegment file = MappedFiles.map(snapshot, arena);
             MemorySegment database = skipHashCheck ? file : verifyChecksum(file);
             StateSize size = StateSize.estimate(Database.open(database, _ -> {}));
-            String shortage = ResourceBudget.of(0).checkRestore(size);
+            String shortage = new MemoryPools(ResourceBudget.of(0)).checkRestore(size);
             if (shortage != null) {
                 throw new IOException("the snapshot cannot be restored: " + shortage);
             }

@@ -12,6 +12,7 @@ import dev.nightjar.backup.Uploader;
 import dev.nightjar.base.Supervisor;
 import dev.nightjar.config.ConfigException;
 import dev.nightjar.config.FeatureGates;
+import dev.nightjar.config.MemoryPools;
 import dev.nightjar.config.ResourceBudget;
 import dev.nightjar.config.ServerConfig;
 import dev.nightjar.config.ServerUrl;
@@ -202,7 +203,7 @@ final class ServerStartup {
         BackupCoordinator backup = newBackup(node, start.restored());
         Standby standby = newStandby(node);
         StandbyRouter standbyRouter = routeStandby(node, standby);
-        ResourcePool peerPool = config.budget().newPeerPool();
+        ResourcePool peerPool = new MemoryPools(config.budget()).newPeerPool();
         limitDescriptors(node.pool, peerPool);
         MemberListReconciler memberList = managed == null ? null : followList(node, movedPeers, addresses);
         PeerListener peers = servePeers(node, controlLoop, connections, peerPool, memberList);
@@ -441,6 +442,8 @@ final class ServerStartup {
         if (backup != null) {
             try {
                 archive = Archive.openForUploader(backup);
+            } catch (IllegalArgumentException e) {
+                throw new StartupException("invalid --backup-url: " + e.getMessage(), e);
             } catch (IOException e) {
                 throw new StartupException(
                         "invalid --backup-key-file"
@@ -494,7 +497,7 @@ final class ServerStartup {
             StandbyStartup.requireNoEtcdData(member.dataDir());
         }
         Bootstrapper.importEtcdData(config);
-        try (MemberStart start = new MemberStart(config, metrics, environment.clock(), onWait)) {
+        try (MemberStart start = new MemberStart(config, new IdleListeners(config, metrics), environment.clock(), onWait)) {
             return start.run();
         }
     }
@@ -626,7 +629,7 @@ final class ServerStartup {
                         config.cluster().readReplica(),
                         config.cluster().reconfig().maxReadReplicas()),
                 config.budget(),
-                config.budget().newClientPool(config.client().grpc().maxUnreadBytes()),
+                new MemoryPools(config.budget()).newClientPool(config.client().grpc().maxUnreadBytes()),
                 environment.clock(),
                 Version.NIGHTJAR);
     }

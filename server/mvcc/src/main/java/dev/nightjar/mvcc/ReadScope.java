@@ -7,6 +7,7 @@ package dev.nightjar.mvcc;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.nightjar.mvcc.index.KeyIndex;
 import dev.nightjar.mvcc.rows.Rows;
+import dev.nightjar.mvcc.stamp.StampCorrection;
 import dev.nightjar.mvcc.storage.Backlog;
 import dev.nightjar.mvcc.storage.RecordStore;
 import dev.nightjar.mvcc.storage.RefCount;
@@ -225,7 +226,7 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
         private final RecordStore records;
         private final Rows rows;
         private final PublishedState published;
-        private final RevisionTimes times;
+        private final StampCorrection times;
 
         /**
          * Null once the last reference to the index is released, so that the remaining readers do not keep its nodes on
@@ -242,7 +243,7 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
         private volatile Consumer<KeyIndex> onIndexUnused = _ -> {};
         private volatile Runnable onFilesUnused = () -> {};
 
-        Factory(RecordStore records, KeyIndex index, Rows rows, PublishedState published, RevisionTimes times) {
+        Factory(RecordStore records, KeyIndex index, Rows rows, PublishedState published, StampCorrection times) {
             this.times = times;
             this.records = records;
             this.index = index;
@@ -254,7 +255,7 @@ final class ReadScope implements RangeReader.Source, AutoCloseable {
             return records.backlog();
         }
 
-        RevisionTimes times() {
+        StampCorrection times() {
             return times;
         }
 

@@ -7,6 +7,7 @@ package dev.nightjar.mvcc;
 import dev.nightjar.mvcc.rows.Row;
 import dev.nightjar.mvcc.rows.RowTypes;
 import dev.nightjar.mvcc.stamp.Stamp;
+import dev.nightjar.mvcc.stamp.StampCorrection;
 import dev.nightjar.mvcc.storage.RecordStore;
 import dev.nightjar.mvcc.storage.StoredRecord;
 import java.nio.ByteBuffer;
@@ -31,7 +32,7 @@ import java.util.stream.Stream;
  *
  * <p>A clock that falls behind into a period with revisions changes no earlier time.
  */
-public final class RevisionTimes {
+public final class RevisionTimes implements StampCorrection {
     /** More than any confusion of time zones. A store that is idle for this long also records a jump. */
     static final long JUMP_MILLIS = TimeUnit.DAYS.toMillis(2);
 
@@ -101,7 +102,7 @@ public final class RevisionTimes {
         return result;
     }
 
-    /** Returns the stamp of a revision with the corrections since it was stored. */
+    @Override
     public Stamp correct(long revision, Stamp stored) {
         long millis = correct(revision, stored.millis());
         return millis == stored.millis() ? stored : new Stamp(millis, stored.author());
@@ -118,35 +119,34 @@ public final class RevisionTimes {
     }
 
     /** Finds the newest published revision whose time is not after the given one. Reads some dozen records. */
-    static Lookup find(ReadScope scope, long millis) {
-        RevisionTimes times = scope.factory().times();
+    Lookup find(ReadScope scope, long millis) {
         long newest = scope.newestRevision();
-        if (!times.isStarted() || times.jumps.getFirst().revision > newest) {
+        if (!isStarted() || jumps.getFirst().revision > newest) {
             return new Lookup(0, 0, 0, 0, false);
         }
         // Taken after the newest revision is read and before the compacted one, so it has all revisions between them.
         RecordStore.Snapshot log = scope.log();
         long compacted = scope.published().compactedRevision();
-        long first = times.jumps.getFirst().revision;
+        long first = jumps.getFirst().revision;
         long oldest = Math.max(first, compacted);
         if (oldest > newest) {
             return find(scope, millis);
         }
         boolean isCompacted = compacted >= first && compacted > 1;
-        long oldestMillis = times.millisOf(log, oldest);
+        long oldestMillis = millisOf(log, oldest);
         if (millis < oldestMillis) {
             return new Lookup(0, 0, oldest, oldestMillis, isCompacted);
         }
         long low = oldest;
         for (long high = newest; low < high; ) {
             long middle = (low + high + 1) >>> 1;
-            if (times.millisOf(log, middle) <= millis) {
+            if (millisOf(log, middle) <= millis) {
                 low = middle;
             } else {
                 high = middle - 1;
             }
         }
-        return new Lookup(low, times.millisOf(log, low), oldest, oldestMillis, isCompacted);
+        return new Lookup(low, millisOf(log, low), oldest, oldestMillis, isCompacted);
     }
 
     /** The start revision and a raised revision have no stamped record, only a jump. */

@@ -274,8 +274,13 @@ public abstract sealed class StoreReader permits StoreWriter {
 
     /** Finds the revision that was current at a time in milliseconds since the Unix epoch. May wait for the disk. */
     public RevisionTimes.Lookup findRevision(long millis) {
-        try (ReadScope scope = openScope()) {
-            return RevisionTimes.find(scope, millis);
+        while (true) {
+            StoreState current = state; // the times and the scope must be of the same state
+            try (ReadScope scope = current.scopes.tryOpen()) {
+                if (scope != null) {
+                    return current.times.find(scope, millis);
+                }
+            }
         }
     }
 

@@ -124,11 +124,11 @@ final class ChannelService implements UpgradeHandler {
      * and either member may be part of a quorum.
      */
     private void checkVersion(SocketAddress client, int version) throws RejectedException {
-        if (version == Version.PEER_PROTOCOL) {
+        if (version == PeerProtocol.VERSION) {
             return;
         }
         String reason = "incompatible peer protocol: member " + self + " (Nightjar " + Version.NIGHTJAR
-                + ") has version " + Version.PEER_PROTOCOL + ", and the connecting member has version " + version
+                + ") has version " + PeerProtocol.VERSION + ", and the connecting member has version " + version
                 + "; run the same release on all members";
         String host = client instanceof InetSocketAddress inet ? inet.getHostString() : "";
         if (mismatchLog.tryAcquire(host)) {

@@ -6,7 +6,6 @@ package dev.nightjar.peer;
 
 import dev.nightjar.config.ConfigException;
 import dev.nightjar.config.ServerUrl;
-import dev.nightjar.config.Version;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Transport;
 import io.netty.buffer.ByteBuf;
@@ -34,7 +33,13 @@ import java.util.Map;
  * <p>The acceptor sends {@link #ACCEPT} once it has verified the dialer. Each end sends a {@link #KEEPALIVE} when it is
  * ready for requests. Both ends can send requests: the dialer's have positive IDs, and the acceptor's negative ones.
  */
-final class PeerProtocol {
+public final class PeerProtocol {
+    /**
+     * Members with different versions refuse each other. Raise it for any change of messages, log entries or Raft
+     * snapshots that the previous release cannot read or would apply differently.
+     */
+    public static final int VERSION = 4;
+
     /** The value of the {@code Upgrade} header. */
     static final String NAME = "nightjar-peer";
 
@@ -126,7 +131,7 @@ final class PeerProtocol {
                 "Upgrade",
                 NAME,
                 VERSION_HEADER,
-                Integer.toString(Version.PEER_PROTOCOL),
+                Integer.toString(VERSION),
                 CLUSTER_HEADER,
                 Long.toHexString(sender.clusterId),
                 FROM_HEADER,
@@ -150,7 +155,7 @@ final class PeerProtocol {
                 .toString();
     }
 
-    /** Returns the sender's {@link Version#PEER_PROTOCOL}, or 0 if it is absent or malformed. */
+    /** Returns the sender's {@link #VERSION}, or 0 if it is absent or malformed. */
     static int readVersion(HttpHeaders headers) {
         return headers.getInt(VERSION_HEADER, 0);
     }

@@ -9,7 +9,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.base.TaskRunner;
 import dev.nightjar.base.ThreadTracker;
 import dev.nightjar.config.ServerUrl;
-import dev.nightjar.config.Version;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.peer.PeerException.Reason;
 import dev.nightjar.peer.TestPeers.Peer;
@@ -205,7 +204,7 @@ class PeerConnectionsTest {
         private final FrameConnection connection = new FrameConnection(this);
 
         RawStream(TestPeers peers) {
-            this(peers, Version.PEER_PROTOCOL);
+            this(peers, PeerProtocol.VERSION);
         }
 
         RawStream(TestPeers peers, int version) {
@@ -486,12 +485,12 @@ class PeerConnectionsTest {
         CompletableFuture<ByteBuffer> inFlight = send(one, TWO, number(1));
         assertThat(received.get()).isEqualTo(number(1));
 
-        int version = Version.PEER_PROTOCOL + difference;
+        int version = PeerProtocol.VERSION + difference;
         for (int attempt = 0; attempt < 2; attempt++) {
             RawStream other = new RawStream(peers, version);
             assertThat(other.response.get().body())
                     .startsWith("incompatible peer protocol")
-                    .contains(") has version " + Version.PEER_PROTOCOL, "connecting member has version " + version);
+                    .contains(") has version " + PeerProtocol.VERSION, "connecting member has version " + version);
             assertThat(other.accepted).isNotDone();
         }
 

@@ -6,9 +6,9 @@ package dev.nightjar.testkit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.config.Version;
 import dev.nightjar.member.StartupException;
 import dev.nightjar.peer.PeerChannel;
+import dev.nightjar.peer.PeerProtocol;
 import dev.nightjar.proto.etcdserverpb.AuthGrpc;
 import dev.nightjar.proto.etcdserverpb.AuthRoleAddRequest;
 import dev.nightjar.proto.etcdserverpb.LeaseGrantRequest;
@@ -177,7 +177,7 @@ final class UnknownPeerTest {
                 "GET /raft/nightjar/" + channel.name().toLowerCase(Locale.ROOT) + " HTTP/1.1",
                 "Host: localhost",
                 "Upgrade: nightjar-peer",
-                "nightjar-protocol: " + Version.PEER_PROTOCOL,
+                "nightjar-protocol: " + PeerProtocol.VERSION,
                 "nightjar-cluster: " + Long.toHexString(ids.getClusterId()),
                 "nightjar-to: " + Long.toHexString(ids.getMemberId()),
                 "nightjar-from: " + Long.toHexString(OUTSIDER),

@@ -6,6 +6,7 @@ package dev.nightjar.backup.objectstore;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.time.Duration;
 import java.util.List;
 import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
@@ -15,6 +16,27 @@ import org.jspecify.annotations.Nullable;
  * may block. The messages of its exceptions are fit for users, and never contain credentials.
  */
 public interface ObjectStore extends AutoCloseable {
+    /** Like {@link #of(ArchiveUrl, Duration)}, without retries. */
+    static ObjectStore of(ArchiveUrl url) {
+        return of(url, Duration.ZERO);
+    }
+
+    /**
+     * Returns the store at a URL without accessing it. The caller closes it.
+     *
+     * @param retryTime an S3 store retries after transient failures, until this time passes without progress
+     * @throws IllegalArgumentException if this jar has no S3 client for an {@code s3://} URL
+     */
+    static ObjectStore of(ArchiveUrl url, Duration retryTime) {
+        return switch (url) {
+            case ArchiveUrl.Directory directory -> new DirectoryStore(directory.path());
+            case S3Location location when S3Store.isAvailable() -> new S3Store(location, retryTime);
+            case S3Location _ ->
+                throw new IllegalArgumentException(
+                        "s3:// URLs need the standalone server; an embedded server supports only file:// URLs");
+        };
+    }
+
     /** Stores a file durably. It becomes visible as a whole or not at all. Repeating the call is harmless. */
     void put(String name, byte[] content) throws IOException;
 

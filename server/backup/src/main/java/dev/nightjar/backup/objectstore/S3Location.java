@@ -24,7 +24,8 @@ record S3Location(
         String prefix,
         @Nullable URI endpoint,
         @Nullable String region,
-        @Nullable Boolean pathStyle) {
+        @Nullable Boolean pathStyle)
+        implements ArchiveUrl {
     private static final List<String> PARAMETERS = List.of("endpoint", "region", "path-style");
 
     static S3Location parse(String text) {

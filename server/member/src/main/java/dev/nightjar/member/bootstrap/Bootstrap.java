@@ -5,6 +5,7 @@
 package dev.nightjar.member.bootstrap;
 
 import dev.nightjar.config.InitialCluster;
+import dev.nightjar.config.MemberIds;
 import dev.nightjar.config.ServerUrl;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.node.datadir.Identity;
@@ -35,13 +36,13 @@ public record Bootstrap(Identity identity, List<MemberId> voters, List<Member> m
         List<Member> members = new ArrayList<>();
         cluster.members()
                 .forEach((memberName, urls) -> members.add(Member.newBuilder()
-                        .setID(cluster.memberId(memberName).value())
+                        .setID(MemberIds.memberId(cluster, memberName).value())
                         .setName(memberName)
                         .addAllPeerURLs(ServerUrl.toStrings(urls))
                         .build()));
         members.sort(Comparator.comparing(Member::getID, Long::compareUnsigned));
         return new Bootstrap(
-                new Identity(cluster.clusterId(), cluster.memberId(name)),
+                new Identity(MemberIds.clusterId(cluster), MemberIds.memberId(cluster, name)),
                 members.stream().map(member -> new MemberId(member.getID())).toList(),
                 members);
     }

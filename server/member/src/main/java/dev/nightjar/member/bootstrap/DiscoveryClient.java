@@ -9,6 +9,7 @@ import dev.nightjar.base.tls.TlsFilesException;
 import dev.nightjar.config.ConfigException;
 import dev.nightjar.config.Discovery;
 import dev.nightjar.config.InitialCluster;
+import dev.nightjar.config.MemberIds;
 import dev.nightjar.member.dns.GrpcChannels;
 import dev.nightjar.member.tls.DiscoveryTls;
 import dev.nightjar.proto.etcdserverpb.AuthGrpc;
@@ -93,7 +94,7 @@ final class DiscoveryClient implements AutoCloseable {
      */
     InitialCluster join(InitialCluster local, String name) throws BootstrapException {
         InitialCluster registration = new InitialCluster(local.members(), discovery.token());
-        String key = root + "members/" + registration.memberId(name);
+        String key = root + "members/" + MemberIds.memberId(registration, name);
         int clusterSize = clusterSize();
         checkClusterNotFull(key, registeredMembers(), clusterSize);
         var _ = callWithRetry(kvStub -> kvStub.put(PutRequest.newBuilder()

@@ -7,7 +7,6 @@ package dev.nightjar.member.bootstrap;
 import dev.nightjar.config.MemberIds;
 import dev.nightjar.config.ServerConfig;
 import dev.nightjar.config.ServerUrl;
-import dev.nightjar.config.TlsConfig;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.member.bootstrap.JoinProtocol.Request;
 import dev.nightjar.mvcc.storage.FrameInfo;
@@ -125,7 +124,7 @@ public final class JoinHandler {
 
     private void serveJoin(HttpExchange exchange) {
         boolean certified = exchange.tlsSession() != null
-                && requiresCertificate(config.peer().tls());
+                && JoinProtocol.requiresCertificate(config.peer().tls());
         Request request;
         try {
             authorize(certified);
@@ -159,22 +158,13 @@ public final class JoinHandler {
      */
     private void authorize(boolean certified) throws BootstrapException {
         boolean open = config.cluster().isAuto()
-                && !requiresCertificate(config.peer().tls())
-                && !requiresClientCredentials(config)
+                && !JoinProtocol.requiresCertificate(config.peer().tls())
+                && !JoinProtocol.requiresClientCredentials(config)
                 && !registries.auth().view().enabled();
         require(
                 certified || open,
                 "joining needs a peer certificate (--peer-trusted-ca-file), unless all members have"
                         + " --initial-cluster-state=auto and use neither authentication nor client certificates");
-    }
-
-    static boolean requiresClientCredentials(ServerConfig config) {
-        return requiresCertificate(config.client().tls())
-                || config.client().auth().rootPasswordFile() != null;
-    }
-
-    static boolean requiresCertificate(TlsConfig tls) {
-        return tls.verification().isCertificateRequired();
     }
 
     private MemberId admit(Request request, boolean certified) throws BootstrapException, InterruptedException {

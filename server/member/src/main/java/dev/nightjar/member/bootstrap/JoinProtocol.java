@@ -7,7 +7,9 @@ package dev.nightjar.member.bootstrap;
 import dev.nightjar.config.ConfigException;
 import dev.nightjar.config.InitialCluster;
 import dev.nightjar.config.MemberIds;
+import dev.nightjar.config.ServerConfig;
 import dev.nightjar.config.ServerUrl;
+import dev.nightjar.config.TlsConfig;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.state.cluster.History;
@@ -153,5 +155,14 @@ final class JoinProtocol {
         boolean sharesUrlWith(Member member) {
             return !Collections.disjoint(ServerUrl.toStrings(urls), member.getPeerURLsList());
         }
+    }
+
+    static boolean requiresClientCredentials(ServerConfig config) {
+        return requiresCertificate(config.client().tls())
+                || config.client().auth().rootPasswordFile() != null;
+    }
+
+    static boolean requiresCertificate(TlsConfig tls) {
+        return tls.verification().isCertificateRequired();
     }
 }

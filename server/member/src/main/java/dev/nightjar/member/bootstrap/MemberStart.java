@@ -25,18 +25,14 @@ import dev.nightjar.member.bootstrap.StartAction.Refuse;
 import dev.nightjar.member.bootstrap.StartAction.Restore;
 import dev.nightjar.member.bootstrap.StartAction.Start;
 import dev.nightjar.member.bootstrap.StartAction.Wait;
-import dev.nightjar.member.listener.PeerListener;
-import dev.nightjar.member.metrics.Metrics;
 import dev.nightjar.node.datadir.Identity;
 import dev.nightjar.node.datadir.MemberInitializer;
 import dev.nightjar.node.datadir.Outdated;
 import dev.nightjar.node.datadir.UnusableFilesException;
 import dev.nightjar.node.datadir.Volume;
-import dev.nightjar.peer.PeerConnections;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.HttpHandler;
-import dev.nightjar.wire.memory.ResourcePool;
 import dev.nightjar.wire.server.WireServer.ListenException;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -84,7 +80,7 @@ public final class MemberStart implements AutoCloseable {
     private static final Duration ARCHIVE_INTERVAL = Duration.ofSeconds(30);
 
     private final ServerConfig config;
-    private final Metrics metrics;
+    private final IdlePorts ports;
     private final InstantSource clock;
     private final Consumer<String> onWait;
     private final Volume volume;
@@ -96,9 +92,10 @@ public final class MemberStart implements AutoCloseable {
 
     private @Nullable EventLoops loops;
     private @Nullable JoinClient client;
-    private @Nullable IdleMonitoring monitoring;
     private @Nullable StartArchive archive;
     private long listeningSinceNanos;
+    private boolean isMonitored;
+    private volatile String notReadyReason = "";
     private String state = "this member is out of date";
     private WaitLog waitLog = new WaitLog(state + " and waits for its cluster");
 
@@ -112,10 +109,10 @@ public final class MemberStart implements AutoCloseable {
             Bootstrap bootstrap, boolean forced, @Nullable Upload restored) {}
 
     /** @param onWait receives the reason each time that this member has to wait for others */
-    public MemberStart(ServerConfig config, Metrics metrics, InstantSource clock, Consumer<String> onWait) {
+    public MemberStart(ServerConfig config, IdlePorts ports, InstantSource clock, Consumer<String> onWait) {
         this.onWait = onWait;
         this.config = config;
-        this.metrics = metrics;
+        this.ports = ports;
         this.clock = clock;
         volume = new Volume(config.member().dataDir(), config.member().walDir());
         policy = StartPolicy.of(config, UUID.randomUUID().toString());
@@ -135,7 +132,7 @@ public final class MemberStart implements AutoCloseable {
             while (true) {
                 callers.values().removeIf(nanos -> hasPassed(nanos, CALLER_TIMEOUT));
                 boolean hasListened =
-                        monitoring != null && data.identity() == null && hasPassed(listeningSinceNanos, LISTEN_TIME);
+                        isMonitored && data.identity() == null && hasPassed(listeningSinceNanos, LISTEN_TIME);
                 Evidence evidence = new Evidence(data, peers, Set.copyOf(callers.keySet()), hasListened, backup);
                 StartAction action = policy.decide(evidence);
                 if (backup != null && !isBackupFresh && (action instanceof Restore || action instanceof Form)) {
@@ -220,8 +217,8 @@ public final class MemberStart implements AutoCloseable {
     private void validateForJoining() throws BootstrapException, ConfigException {
         InitialCluster initial = policy.initial();
         if (!initial.peerUrlsExcept(policy.name()).isEmpty()
-                && JoinHandler.requiresClientCredentials(config)
-                && !JoinHandler.requiresCertificate(config.peer().tls())) {
+                && JoinProtocol.requiresClientCredentials(config)
+                && !JoinProtocol.requiresCertificate(config.peer().tls())) {
             throw new BootstrapException(
                     "with client certificates or --root-password-file, --initial-cluster-state=auto"
                             + " needs peer certificates (--peer-trusted-ca-file)");
@@ -238,17 +235,16 @@ public final class MemberStart implements AutoCloseable {
                 data.otherData(),
                 data.removedData()));
         HttpHandler empty = exchange -> JoinProtocol.respond(exchange, 503, "this member is empty\n", headers);
-        ResourcePool pool = config.budget().newPeerPool();
-        closers.push(PeerListener.open(
-                config, loops(), empty, port -> PeerConnections.registerCallerLog(port, this::onCaller), pool)::close);
+        closers.push(ports.openPeerPort(loops(), empty, this::onCaller));
         listeningSinceNanos = System.nanoTime();
         openMonitoring();
     }
 
     private void openMonitoring() throws ConfigException, ListenException {
-        if (monitoring == null) {
-            monitoring = new IdleMonitoring(config, metrics, state + ": probing the other members");
-            closers.push(monitoring::close);
+        if (!isMonitored) {
+            report("probing the other members");
+            closers.push(ports.openMonitoring(() -> notReadyReason));
+            isMonitored = true;
         }
     }
 
@@ -323,9 +319,7 @@ public final class MemberStart implements AutoCloseable {
     }
 
     private void report(String reason) {
-        if (monitoring != null) {
-            monitoring.setReason(state + ": " + reason);
-        }
+        notReadyReason = state + ": " + reason;
     }
 
     private void empty(boolean keepData) throws UnusableFilesException {

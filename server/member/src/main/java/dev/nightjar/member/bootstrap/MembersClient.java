@@ -13,10 +13,10 @@ import dev.nightjar.config.ServerConfig;
 import dev.nightjar.config.ServerUrl;
 import dev.nightjar.config.Version;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.member.http.PeerHandler;
 import dev.nightjar.member.tls.TlsEndpoint;
 import dev.nightjar.node.datadir.MemberJsonParser;
 import dev.nightjar.node.handshake.MemberLostException;
+import dev.nightjar.peer.PeerProtocol;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.outbound.SimpleHttpClient;
@@ -53,7 +53,7 @@ record MembersClient(ServerConfig.Peer peer) {
      * @param members in ascending ID order
      * @param replicas those of the members that are read replicas
      * @param release the Nightjar version of the member that has responded; empty for etcd
-     * @param protocol its {@link Version#PEER_PROTOCOL}, or 0 if that is unknown
+     * @param protocol its {@link PeerProtocol#VERSION}, or 0 if that is unknown
      */
     record Cluster(long id, List<Member> members, List<Member> replicas, String release, int protocol) {
         boolean isNightjar() {
@@ -62,10 +62,10 @@ record MembersClient(ServerConfig.Peer peer) {
 
         /** Rejects a Nightjar cluster that would refuse this member's connections. */
         void requireSameProtocol() throws BootstrapException {
-            if (isNightjar() && protocol != Version.PEER_PROTOCOL) {
+            if (isNightjar() && protocol != PeerProtocol.VERSION) {
                 throw new BootstrapException("incompatible peer protocol: the running cluster (Nightjar " + release
                         + ") has version " + protocol + ", and this member (Nightjar " + Version.NIGHTJAR
-                        + ") has version " + Version.PEER_PROTOCOL + "; run the same release on all members");
+                        + ") has version " + PeerProtocol.VERSION + "; run the same release on all members");
             }
         }
 
@@ -201,7 +201,7 @@ record MembersClient(ServerConfig.Peer peer) {
         if (response.status() != OK) {
             throw new IllegalArgumentException("status " + response.status());
         }
-        String id = response.headers().get(PeerHandler.CLUSTER_ID, "");
+        String id = response.headers().get(MembersHeaders.CLUSTER_ID, "");
         List<Member> members = new ArrayList<>();
         for (JsonElement element : JsonParser.parseString(response.body()).getAsJsonArray()) {
             members.add(MemberJsonParser.parse(element.getAsJsonObject()));
@@ -210,12 +210,12 @@ record MembersClient(ServerConfig.Peer peer) {
             throw new IllegalArgumentException("no members");
         }
         List<String> replicaIds =
-                List.of(response.headers().get(PeerHandler.READ_REPLICAS, "").split(",", -1));
+                List.of(response.headers().get(MembersHeaders.READ_REPLICAS, "").split(",", -1));
         List<Member> replicas = members.stream()
                 .filter(member -> replicaIds.contains(Long.toHexString(member.getID())))
                 .toList();
-        String release = response.headers().get(PeerHandler.NIGHTJAR_VERSION, "");
-        int protocol = response.headers().getInt(PeerHandler.PEER_PROTOCOL, 0);
+        String release = response.headers().get(MembersHeaders.NIGHTJAR_VERSION, "");
+        int protocol = response.headers().getInt(MembersHeaders.PEER_PROTOCOL, 0);
         return new Cluster(Long.parseUnsignedLong(id, 16), members, replicas, release, protocol);
     }
 }

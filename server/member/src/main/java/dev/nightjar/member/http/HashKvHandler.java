@@ -7,6 +7,7 @@ package dev.nightjar.member.http;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
+import dev.nightjar.member.bootstrap.MembersHeaders;
 import dev.nightjar.mvcc.FutureRevisionException;
 import dev.nightjar.mvcc.KvHash;
 import dev.nightjar.mvcc.RevisionCompactedException;
@@ -91,7 +92,7 @@ public final class HashKvHandler implements HttpHandler {
         return Response.json("{\"header\":{\"revision\":" + currentRevision.getAsLong() + "},\"hash\":"
                         + Integer.toUnsignedString(hash.hash()) + ",\"compact_revision\":" + hash.compactedRevision()
                         + ",\"hash_revision\":" + hash.revision() + "}")
-                .withHeader(PeerHandler.CLUSTER_ID, clusterId);
+                .withHeader(MembersHeaders.CLUSTER_ID, clusterId);
     }
 
     private static String errorText(Throwable reason) {

@@ -5,6 +5,8 @@
 package dev.nightjar.member.http;
 
 import dev.nightjar.config.Version;
+import dev.nightjar.member.bootstrap.MembersHeaders;
+import dev.nightjar.peer.PeerProtocol;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.state.cluster.MemberJson;
 import dev.nightjar.wire.HttpExchange;
@@ -20,17 +22,6 @@ import java.util.stream.Collectors;
  * loops.
  */
 public final class PeerHandler implements HttpHandler {
-    public static final String CLUSTER_ID = "X-Etcd-Cluster-ID";
-
-    /** Identifies a Nightjar cluster to a joining member, as the peer protocol is not compatible with etcd's. */
-    public static final String NIGHTJAR_VERSION = "X-Nightjar-Version";
-
-    /** Lets a joining member compare {@link Version#PEER_PROTOCOL} before it creates any file. */
-    public static final String PEER_PROTOCOL = "X-Nightjar-Peer-Protocol";
-
-    /** The comma-separated hexadecimal IDs of the members that are read replicas. */
-    public static final String READ_REPLICAS = "X-Nightjar-Read-Replicas";
-
     private final Supplier<List<Member>> members;
     private final LongPredicate isReplica;
     private final String clusterId;
@@ -72,9 +63,9 @@ public final class PeerHandler implements HttpHandler {
                 .map(MemberJson::of)
                 .collect(Collectors.joining(",", "[", "]\n"));
         Response response = Response.json(json)
-                .withHeader(CLUSTER_ID, clusterId)
-                .withHeader(NIGHTJAR_VERSION, Version.NIGHTJAR)
-                .withHeader(PEER_PROTOCOL, Integer.toString(Version.PEER_PROTOCOL));
-        (replicas.isEmpty() ? response : response.withHeader(READ_REPLICAS, replicas)).send(exchange);
+                .withHeader(MembersHeaders.CLUSTER_ID, clusterId)
+                .withHeader(MembersHeaders.NIGHTJAR_VERSION, Version.NIGHTJAR)
+                .withHeader(MembersHeaders.PEER_PROTOCOL, Integer.toString(PeerProtocol.VERSION));
+        (replicas.isEmpty() ? response : response.withHeader(MembersHeaders.READ_REPLICAS, replicas)).send(exchange);
     }
 }

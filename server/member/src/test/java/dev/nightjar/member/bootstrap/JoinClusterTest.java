@@ -9,10 +9,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.config.ServerConfig;
-import dev.nightjar.config.Version;
 import dev.nightjar.member.http.PeerHandler;
 import dev.nightjar.member.tls.Certificates;
 import dev.nightjar.member.tls.TlsEndpoint;
+import dev.nightjar.peer.PeerProtocol;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.wire.HttpHandler;
 import io.netty.channel.unix.DomainSocketAddress;
@@ -216,15 +216,15 @@ final class JoinClusterTest {
     @ParameterizedTest
     @ValueSource(ints = {-1, 1})
     void cluster_with_another_peer_protocol_is_refused_before_any_file_is_created(int difference) {
-        int protocol = Version.PEER_PROTOCOL + difference;
+        int protocol = PeerProtocol.VERSION + difference;
         HttpHandler other = exchange -> exchange.respond(
                 200,
                 "application/json",
                 "[{\"id\":1,\"peerURLs\":[\"http://127.0.0.1:1\"]}]".getBytes(UTF_8),
                 Map.of(
-                        PeerHandler.CLUSTER_ID, "ac302df1356ac949",
-                        PeerHandler.NIGHTJAR_VERSION, "9.9.9",
-                        PeerHandler.PEER_PROTOCOL, Integer.toString(protocol)));
+                        MembersHeaders.CLUSTER_ID, "ac302df1356ac949",
+                        MembersHeaders.NIGHTJAR_VERSION, "9.9.9",
+                        MembersHeaders.PEER_PROTOCOL, Integer.toString(protocol)));
 
         assertThatThrownBy(() -> join(other))
                 .hasMessageStartingWith("incompatible peer protocol")

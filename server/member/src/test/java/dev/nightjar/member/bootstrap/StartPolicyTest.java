@@ -13,6 +13,7 @@ import dev.nightjar.config.Version;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.node.datadir.Identity;
 import dev.nightjar.node.datadir.Outdated;
+import dev.nightjar.peer.PeerProtocol;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.state.cluster.History;
 import dev.nightjar.state.cluster.History.Epoch;
@@ -288,7 +289,7 @@ class StartPolicyTest {
     }
 
     private static MembersClient.Cluster cluster(long id, List<Member> members, List<Member> replicas) {
-        return new MembersClient.Cluster(id, members, replicas, Version.NIGHTJAR, Version.PEER_PROTOCOL);
+        return new MembersClient.Cluster(id, members, replicas, Version.NIGHTJAR, PeerProtocol.VERSION);
     }
 
     /** A negative revision stands for an abandoned history. */

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.node.admission;
 
-import dev.nightjar.config.ResourceBudget;
+import dev.nightjar.config.MemoryPools;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.Membership;
 import dev.nightjar.peer.PeerQueries;
@@ -81,8 +81,8 @@ public final class MemberLimits {
     }
 
     Limits own() {
-        long indexBytes = limitsIndex ? ResourceBudget.stateLimit(pool, Resource.OFF_HEAP) : Long.MAX_VALUE;
-        return new Limits(self, ResourceBudget.stateLimit(pool, Resource.HEAP), indexBytes);
+        long indexBytes = limitsIndex ? MemoryPools.stateLimit(pool, Resource.OFF_HEAP) : Long.MAX_VALUE;
+        return new Limits(self, MemoryPools.stateLimit(pool, Resource.HEAP), indexBytes);
     }
 
     /** Returns the smallest limits of the voters. A voter that does not respond imposes no limit. */

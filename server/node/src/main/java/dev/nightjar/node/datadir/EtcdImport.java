@@ -5,6 +5,7 @@
 package dev.nightjar.node.datadir;
 
 import com.google.gson.JsonParser;
+import dev.nightjar.config.MemoryPools;
 import dev.nightjar.config.ResourceBudget;
 import dev.nightjar.config.Version;
 import dev.nightjar.consensus.MemberId;
@@ -152,7 +153,7 @@ public final class EtcdImport implements AutoCloseable {
             List<Member> members = requireWholeCluster(log, database, peers);
             requireComplete(log, database);
             StateSize size = StateSize.estimate(Database.open(file, _ -> {}));
-            String shortage = budget.checkImport(size);
+            String shortage = new MemoryPools(budget).checkImport(size);
             if (shortage != null) {
                 throw refusal(shortage);
             }

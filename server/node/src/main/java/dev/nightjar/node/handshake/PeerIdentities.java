@@ -269,7 +269,7 @@ public final class PeerIdentities implements AutoCloseable {
     }
 
     /**
-     * The handshake message that members exchange when they connect. Later versions may append fields.
+     * The handshake message that members exchange when they connect.
      *
      * @param joined whether the sender has ever had a leader
      * @param hasLeader whether it has one now

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.node.standby;
 
+import dev.nightjar.config.MemoryPools;
 import dev.nightjar.config.ResourceBudget;
 import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.node.RaftStatus;
@@ -78,7 +79,7 @@ public record StandbyHost(
             return "loading it needs " + Math.ceilDiv((SNAPSHOT_COPIES + 1) * bytes, 1 << 20)
                     + " MiB of free disk space";
         }
-        return budget.checkImport(state);
+        return new MemoryPools(budget).checkImport(state);
     }
 
     @Override

@@ -8,6 +8,8 @@ import static dev.nightjar.state.apply.Requests.b;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.fs.FileSystem;
+import dev.nightjar.mvcc.storage.engine.SegmentLog;
 import dev.nightjar.proto.authpb.Role;
 import dev.nightjar.proto.authpb.User;
 import dev.nightjar.proto.etcdserverpb.CompactionRequest;
@@ -34,6 +36,7 @@ import dev.nightjar.state.lease.Lease;
 import dev.nightjar.state.lease.Lessor;
 import dev.nightjar.state.snapshot.SnapshotFile;
 import dev.nightjar.state.snapshot.SourceSnapshot;
+import dev.nightjar.state.snapshot.StagingDirectory;
 import dev.nightjar.state.snapshot.StoreBackup;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -62,8 +65,8 @@ final class StandbyApplierTest {
 
     StandbyApplierTest(@TempDir Path directory) throws IOException {
         this.directory = directory;
-        source = new TestStateMachine(directory.resolve("source"));
-        standby = new TestStateMachine(directory.resolve("standby"));
+        source = open("source");
+        standby = open("standby");
     }
 
     @BeforeEach
@@ -80,7 +83,7 @@ final class StandbyApplierTest {
 
     private void restart() throws IOException {
         standby.close();
-        standby = new TestStateMachine(directory.resolve("standby"));
+        standby = open("standby");
     }
 
     private @Nullable ApiError apply(StandbyCommand.Builder command) {
@@ -116,6 +119,12 @@ final class StandbyApplierTest {
         byte[] file = snapshot(source);
         assertThat(stage(file, 0, file.length)).isNull();
         assertThat(install(file)).isNull();
+    }
+
+    private TestStateMachine open(String name) throws IOException {
+        var staging = new StagingDirectory(
+                FileSystem.real(), directory.resolve(name + "-standby"), SegmentLog.SEGMENT_BYTES, () -> 2);
+        return new TestStateMachine(directory.resolve(name), staging);
     }
 
     private static byte[] snapshot(TestStateMachine machine) {
@@ -357,7 +366,7 @@ final class StandbyApplierTest {
     void snapshot_must_continue_the_data(String history, boolean continues) throws IOException {
         write(source, "a=1 b=1 a=2");
         follow();
-        try (TestStateMachine other = new TestStateMachine(directory.resolve("other"))) {
+        try (TestStateMachine other = open("other")) {
             write(other, history);
             var snapshot = new SourceSnapshot(MemorySegment.ofArray(snapshot(other)), "3.7");
             assertThat(snapshot.examine(standby.store).conflict() == null).isEqualTo(continues);

@@ -8,6 +8,7 @@ import com.google.protobuf.MessageLite;
 import dev.nightjar.fs.FileSystem;
 import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.ResponseBudget;
+import dev.nightjar.mvcc.StoreWriter;
 import dev.nightjar.mvcc.storage.engine.SegmentLog;
 import dev.nightjar.state.apply.Applier.ApplyObserver;
 import dev.nightjar.state.apply.CommandCodec.EntryOrigin;
@@ -16,17 +17,20 @@ import dev.nightjar.state.auth.Caller;
 import dev.nightjar.state.auth.LoginListener;
 import dev.nightjar.state.cluster.AlarmRegistry;
 import dev.nightjar.state.cluster.MemberRegistry;
+import dev.nightjar.state.cluster.StandbyRegistry.StagedFile;
 import dev.nightjar.state.lease.LeaseTable;
 import dev.nightjar.state.lease.Lessor;
-import dev.nightjar.state.snapshot.StagingDirectory;
 import dev.nightjar.watch.WatchObserver;
 import dev.nightjar.watch.WatchableStore;
 import dev.nightjar.watch.model.WatchLimits;
 import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** A state machine over a store in a directory, driven one command or batch at a time. */
 final class TestStateMachine implements AutoCloseable {
@@ -50,16 +54,20 @@ final class TestStateMachine implements AutoCloseable {
     }
 
     TestStateMachine(Path directory, long growthLimit, ResponseBudget budget) throws IOException {
-        this(FileSystem.real(), directory, SegmentLog.SEGMENT_BYTES, growthLimit, budget);
+        this(FileSystem.real(), directory, SegmentLog.SEGMENT_BYTES, growthLimit, budget, new NoStaging());
+    }
+
+    TestStateMachine(Path directory, StagingArea staging) throws IOException {
+        this(FileSystem.real(), directory, SegmentLog.SEGMENT_BYTES, KvApplier.MAX_ENTRY_GROWTH_BYTES, new ResponseBudget(1 << 20), staging);
     }
 
     /** Uses small segments on the given file system. */
     TestStateMachine(FileSystem files, Path directory) throws IOException {
-        this(files, directory, 4096, KvApplier.MAX_ENTRY_GROWTH_BYTES, new ResponseBudget(1 << 20));
+        this(files, directory, 4096, KvApplier.MAX_ENTRY_GROWTH_BYTES, new ResponseBudget(1 << 20), new NoStaging());
     }
 
     private TestStateMachine(
-            FileSystem files, Path directory, long segmentBytes, long growthLimit, ResponseBudget budget)
+            FileSystem files, Path directory, long segmentBytes, long growthLimit, ResponseBudget budget, StagingArea staging)
             throws IOException {
         this.files = files;
         this.budget = budget;
@@ -72,8 +80,6 @@ final class TestStateMachine implements AutoCloseable {
         this.alarms = registries.alarms();
         this.lessor = registries.lessor();
         this.watches = new WatchableStore(store.changes(), WatchLimits.DEFAULT, WatchObserver.NONE);
-        var staging = new StagingDirectory(
-                files, directory.resolveSibling(directory.getFileName() + "-standby"), segmentBytes, () -> 2);
         this.applier = new Applier(store, watches, registries, budget, ApplyObserver.NONE, staging, growthLimit);
     }
 
@@ -180,5 +186,26 @@ final class TestStateMachine implements AutoCloseable {
     @Override
     public void close() throws IOException {
         store.close();
+    }
+
+    /** For the tests that do not make a standby. */
+    private static final class NoStaging implements StagingArea {
+        @Override
+        public void append(StagedFile file, ByteBuffer data) {
+            throw new UnsupportedOperationException();
+        }
+
+        @Override
+        public MemorySegment map(StagedFile file, Arena arena) {
+            throw new UnsupportedOperationException();
+        }
+
+        @Override
+        public Path restore(StagedFile file, StoreWriter current, Entry command) {
+            throw new UnsupportedOperationException();
+        }
+
+        @Override
+        public void retainOnly(@Nullable StagedFile file) {}
     }
 }

@@ -274,7 +274,7 @@ final class BackupRound implements AutoCloseable {
         workload.compact();
         awaitBackup();
         store.throttle(600 << 10);
-        try (ObjectStore files = store.url().open()) {
+        try (ObjectStore files = ObjectStore.of(store.url())) {
             Set<String> known = unfinishedBases(files);
             runUntil("a base is in flight", () -> !known.containsAll(unfinishedBases(files)));
         }

@@ -30,7 +30,7 @@ abstract class ObjectStoreContract {
     abstract String url(String name);
 
     ObjectStore open(String name) {
-        return ArchiveUrl.parse(url(name)).open();
+        return ObjectStore.of(ArchiveUrl.parse(url(name)));
     }
 
     static Map<String, Long> list(ObjectStore store) throws IOException {

@@ -68,7 +68,7 @@ class S3FaultsTest {
         System.setProperty("aws.secretAccessKey", S3Server.SECRET_ACCESS_KEY);
         server = new RawHttpServer(ServerSocketFactory.getDefault(), this::respond);
         url = ArchiveUrl.parse("s3://bucket?endpoint=http://127.0.0.1:" + server.port());
-        store = url.open(Duration.ofMinutes(1));
+        store = ObjectStore.of(url, Duration.ofMinutes(1));
     }
 
     @AfterEach
@@ -145,7 +145,7 @@ class S3FaultsTest {
     @Test
     void silent_requests_are_sent_again_before_their_timeout_once_the_store_hurries() throws Exception {
         faults.addAll(List.of(Fault.SILENT, Fault.SILENT));
-        try (ObjectStore once = url.open();
+        try (ObjectStore once = ObjectStore.of(url);
                 var threads = Executors.newCachedThreadPool()) {
             var listing = threads.submit(() -> once.children("", ""));
             var upload = threads.submit(() -> {
@@ -214,7 +214,7 @@ class S3FaultsTest {
     @Test
     void body_that_is_cut_short_is_an_error_without_retries() throws IOException {
         faults.add(Fault.CUT_BODY_WITHOUT_LENGTH);
-        try (ObjectStore once = url.open();
+        try (ObjectStore once = ObjectStore.of(url);
                 InputStream in = once.open("file")) {
             assertThatThrownBy(in::readAllBytes).hasMessageMatching("cannot download .*: Premature EOF");
         }
@@ -223,7 +223,7 @@ class S3FaultsTest {
     @Test
     void endpoint_that_has_never_responded_does_not_get_the_whole_retry_time() throws IOException {
         server.close();
-        try (ObjectStore mistyped = url.open(Duration.ofDays(1))) {
+        try (ObjectStore mistyped = ObjectStore.of(url, Duration.ofDays(1))) {
             assertThatThrownBy(() -> mistyped.children("", "")).hasMessageEndingWith("Connection refused");
         }
     }

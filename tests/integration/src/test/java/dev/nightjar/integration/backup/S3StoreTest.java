@@ -60,15 +60,13 @@ class S3StoreTest extends ObjectStoreContract {
     }
 
     private ObjectStore openThrough(Relay relay, String name) {
-        return ArchiveUrl.parse(url(name).replace(server.address(), relay.endpoint()))
-                .open();
+        return ObjectStore.of(ArchiveUrl.parse(url(name).replace(server.address(), relay.endpoint())));
     }
 
     @Test
     void missing_bucket_differs_from_an_empty_prefix() throws IOException {
         try (ObjectStore empty = open("empty");
-                ObjectStore missing = ArchiveUrl.parse(url("a").replace(S3Server.BUCKET, "missing"))
-                        .open()) {
+                ObjectStore missing = ObjectStore.of(ArchiveUrl.parse(url("a").replace(S3Server.BUCKET, "missing")))) {
             assertThat(list(empty)).isEmpty();
             assertThatThrownBy(() -> list(missing))
                     .isInstanceOf(NoSuchFileException.class)
@@ -84,8 +82,7 @@ class S3StoreTest extends ObjectStoreContract {
                         .endpointOverride(URI.create("http://" + server.address()))
                         .region(Region.US_EAST_1)
                         .build();
-                ObjectStore store = ArchiveUrl.parse(url("a").replace(S3Server.BUCKET, "locked"))
-                        .open()) {
+                ObjectStore store = ObjectStore.of(ArchiveUrl.parse(url("a").replace(S3Server.BUCKET, "locked")))) {
             admin.createBucket(request -> request.bucket("locked").objectLockEnabledForBucket(true));
             ObjectLockRule rule = ObjectLockRule.builder()
                     .defaultRetention(retention -> retention.mode("COMPLIANCE").days(1))

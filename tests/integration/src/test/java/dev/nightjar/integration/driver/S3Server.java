@@ -70,7 +70,7 @@ public final class S3Server implements AutoCloseable {
     }
 
     private void awaitBucket() {
-        try (ObjectStore store = ArchiveUrl.parse(url("readiness-probe")).open()) {
+        try (ObjectStore store = ObjectStore.of(ArchiveUrl.parse(url("readiness-probe")))) {
             Await.until("MinIO serves its bucket; see " + directory.resolve("minio.log"), TIMEOUT, () -> {
                 try {
                     store.list((_, _) -> {});

@@ -19,12 +19,12 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
-import dev.nightjar.config.Version;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.jraft.rpc.PeerMessages;
 import dev.nightjar.integration.driver.Await;
 import dev.nightjar.mvcc.stamp.Author;
 import dev.nightjar.peer.PeerChannel;
+import dev.nightjar.peer.PeerProtocol;
 import dev.nightjar.proto.etcdserverpb.AlarmRequest;
 import dev.nightjar.proto.etcdserverpb.AuthUserAddRequest;
 import dev.nightjar.proto.etcdserverpb.CompactionRequest;
@@ -358,7 +358,7 @@ final class PeerTarget implements FuzzTarget {
                 "GET /raft/nightjar/" + channel.name().toLowerCase(Locale.ROOT) + " HTTP/1.1",
                 "Host: localhost",
                 "Upgrade: nightjar-peer",
-                "nightjar-protocol: " + Version.PEER_PROTOCOL,
+                "nightjar-protocol: " + PeerProtocol.VERSION,
                 "nightjar-cluster: " + Long.toHexString(server.identity().clusterId()),
                 "nightjar-to: " + server.identity().memberId(),
                 "nightjar-from: " + new MemberId(SENDER),
