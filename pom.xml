@@ -20,26 +20,29 @@
     <module>common/proto</module>
     <module>common/base</module>
     <module>common/fs</module>
+    <module>common/api</module>
+    <module>common/client-core</module>
     <module>server/wire</module>
     <module>server/consensus</module>
     <module>server/mvcc</module>
     <module>server/watch</module>
     <module>server/state</module>
+    <module>server/formats</module>
+    <module>server/config</module>
     <module>server/backup</module>
     <module>server/standby</module>
     <module>server/gateway</module>
     <module>server/console</module>
-    <module>server/config</module>
+    <module>server/network</module>
     <module>server/peer</module>
-    <module>server/node</module>
+    <module>server/bootstrap</module>
+    <module>server/replication</module>
     <module>server/services</module>
-    <module>server/member</module>
+    <module>server/server</module>
     <module>tools/cli-support</module>
     <module>server/launcher</module>
     <module>server/testkit</module>
     <module>build-support/published</module>
-    <module>libraries/api</module>
-    <module>libraries/client-core</module>
     <module>libraries/client</module>
     <module>libraries/embedded</module>
     <module>libraries/runtime</module>
@@ -218,6 +221,18 @@
       </dependency>
       <dependency>
         <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-state</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+        <scope>test</scope>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-formats</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
         <artifactId>nightjar-backup</artifactId>
         <version>${project.version}</version>
       </dependency>
@@ -243,6 +258,23 @@
       </dependency>
       <dependency>
         <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-network</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-network</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+        <scope>test</scope>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
+        <artifactId>nightjar-bootstrap</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.nightjar</groupId>
         <artifactId>nightjar-peer</artifactId>
         <version>${project.version}</version>
       </dependency>
@@ -255,12 +287,12 @@
       </dependency>
       <dependency>
         <groupId>dev.nightjar</groupId>
-        <artifactId>nightjar-node</artifactId>
+        <artifactId>nightjar-replication</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
         <groupId>dev.nightjar</groupId>
-        <artifactId>nightjar-node</artifactId>
+        <artifactId>nightjar-replication</artifactId>
         <version>${project.version}</version>
         <type>test-jar</type>
         <scope>test</scope>
@@ -272,7 +304,7 @@
       </dependency>
       <dependency>
         <groupId>dev.nightjar</groupId>
-        <artifactId>nightjar-member</artifactId>
+        <artifactId>nightjar-server</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -138,7 +138,7 @@ jobs:
           ${{ matrix.nightjar }} ctl get greeting | grep hello
 
       - name: Run the storage and cluster tests
-        run: ${{ matrix.mvnw }} -B -Dgroups=platform -pl server/member -am package
+        run: ${{ matrix.mvnw }} -B -Dgroups=platform -pl server/server -am package
 
       - name: Run the JUnit extension on Java 25 and 17
         run: |

@@ -120,16 +120,28 @@
                     <shadedPattern>${nightjar.relocated}.peer.</shadedPattern>
                   </relocation>
                   <relocation>
-                    <pattern>dev.nightjar.node.</pattern>
-                    <shadedPattern>${nightjar.relocated}.node.</shadedPattern>
+                    <pattern>dev.nightjar.formats.</pattern>
+                    <shadedPattern>${nightjar.relocated}.formats.</shadedPattern>
+                  </relocation>
+                  <relocation>
+                    <pattern>dev.nightjar.network.</pattern>
+                    <shadedPattern>${nightjar.relocated}.network.</shadedPattern>
+                  </relocation>
+                  <relocation>
+                    <pattern>dev.nightjar.bootstrap.</pattern>
+                    <shadedPattern>${nightjar.relocated}.bootstrap.</shadedPattern>
+                  </relocation>
+                  <relocation>
+                    <pattern>dev.nightjar.replication.</pattern>
+                    <shadedPattern>${nightjar.relocated}.replication.</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>dev.nightjar.services.</pattern>
                     <shadedPattern>${nightjar.relocated}.services.</shadedPattern>
                   </relocation>
                   <relocation>
-                    <pattern>dev.nightjar.member.</pattern>
-                    <shadedPattern>${nightjar.relocated}.member.</shadedPattern>
+                    <pattern>dev.nightjar.server.</pattern>
+                    <shadedPattern>${nightjar.relocated}.server.</shadedPattern>
                   </relocation>
                   <relocation>
                     <pattern>dev.nightjar.embedded.</pattern>

@@ -167,7 +167,7 @@
       <dependencies>
         <dependency>
           <groupId>dev.nightjar</groupId>
-          <artifactId>nightjar-member</artifactId>
+          <artifactId>nightjar-server</artifactId>
         </dependency>
         <dependency>
           <groupId>dev.nightjar</groupId>

@@ -128,9 +128,12 @@
                 <exclude>dev.nightjar:nightjar-gateway</exclude>
                 <exclude>dev.nightjar:nightjar-config</exclude>
                 <exclude>dev.nightjar:nightjar-peer</exclude>
-                <exclude>dev.nightjar:nightjar-node</exclude>
+                <exclude>dev.nightjar:nightjar-formats</exclude>
+                <exclude>dev.nightjar:nightjar-network</exclude>
+                <exclude>dev.nightjar:nightjar-bootstrap</exclude>
+                <exclude>dev.nightjar:nightjar-replication</exclude>
                 <exclude>dev.nightjar:nightjar-services</exclude>
-                <exclude>dev.nightjar:nightjar-member</exclude>
+                <exclude>dev.nightjar:nightjar-server</exclude>
                 <exclude>dev.nightjar:nightjar-client-core</exclude>
                 <exclude>dev.nightjar:nightjar-testkit</exclude>
                 <exclude>dev.nightjar:nightjar-embedded:jar:unshaded:*</exclude>

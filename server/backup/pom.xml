@@ -17,7 +17,11 @@
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-state</artifactId>
+      <artifactId>nightjar-config</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.nightjar</groupId>
+      <artifactId>nightjar-formats</artifactId>
     </dependency>
     <dependency>
       <groupId>com.google.crypto.tink</groupId>

@@ -17,19 +17,7 @@
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-backup</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-standby</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-consensus</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-wire</artifactId>
+      <artifactId>nightjar-base</artifactId>
     </dependency>
     <dependency>
       <groupId>org.snakeyaml</groupId>

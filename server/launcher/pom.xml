@@ -17,7 +17,7 @@
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-member</artifactId>
+      <artifactId>nightjar-server</artifactId>
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>

@@ -17,7 +17,7 @@
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-node</artifactId>
+      <artifactId>nightjar-replication</artifactId>
     </dependency>
     <dependency>
       <groupId>at.favre.lib</groupId>
@@ -48,7 +48,7 @@
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-node</artifactId>
+      <artifactId>nightjar-replication</artifactId>
       <type>test-jar</type>
     </dependency>
   </dependencies>

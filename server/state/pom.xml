@@ -12,7 +12,7 @@
 
   <artifactId>nightjar-state</artifactId>
   <name>Nightjar state</name>
-  <description>The deterministic state machine: commands, leases, auth, members and snapshots.</description>
+  <description>The deterministic state machine: commands, leases, auth and members.</description>
 
   <dependencies>
     <dependency>
@@ -43,4 +43,27 @@
       <type>test-jar</type>
     </dependency>
   </dependencies>
+
+  <build>
+    <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-jar-plugin</artifactId>
+        <executions>
+          <execution>
+            <goals>
+              <goal>test-jar</goal>
+            </goals>
+            <configuration>
+              <!-- Fixtures for the tests of other modules. -->
+              <includes>**/*.class</includes>
+              <excludes>**/*Test.class,**/*Test$*.class,**/package-info.class</excludes>
+              <!-- Maven resolves test dependencies even if it skips the tests. -->
+              <skip>false</skip>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
+  </build>
 </project>

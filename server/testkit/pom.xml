@@ -22,7 +22,7 @@
   <dependencies>
     <dependency>
       <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-member</artifactId>
+      <artifactId>nightjar-server</artifactId>
     </dependency>
     <dependency>
       <groupId>ch.qos.logback</groupId>

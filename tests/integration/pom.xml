@@ -52,7 +52,7 @@
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-member</artifactId>
+      <artifactId>nightjar-server</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>

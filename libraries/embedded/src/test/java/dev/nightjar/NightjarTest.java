@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import dev.nightjar.state.snapshot.SnapshotFile;
+import dev.nightjar.formats.snapshot.SnapshotFile;
 import java.io.File;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;

@@ -5,7 +5,7 @@
 package dev.nightjar.bench.kv;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.mvcc.HistoryDigest;
+import dev.nightjar.mvcc.hash.HistoryDigest;
 import dev.nightjar.mvcc.stamp.Author;
 import dev.nightjar.mvcc.stamp.Stamp;
 import dev.nightjar.proto.mvccpb.KeyValue;

@@ -6,7 +6,7 @@ package dev.nightjar.embedded;
 
 import dev.nightjar.base.Supervisor;
 import dev.nightjar.internal.logging.HostLogger;
-import dev.nightjar.node.logging.JsonValues;
+import dev.nightjar.services.logging.JsonValues;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -28,8 +28,10 @@ final class ForwardingLogger extends LegacyAbstractLogger implements LoggingEven
     /** Bounds values that clients control, such as the user name of a failed login. */
     static final int MAX_VALUE_CHARS = 4096;
 
-    private static final Pattern OWN_NAME = Pattern.compile("dev\\.nightjar\\.(?:internal\\.)?"
-            + "((?:base|fs|wire|consensus|mvcc|watch|state|config|node|services|member|embedded|testkit|junit)\\..*)");
+    /** Libraries are relocated with their reversed domain names. */
+    private static final Pattern OWN_NAME =
+            Pattern.compile("dev\\.nightjar\\.(?:internal\\.)?+(?!(?:at|com|io|org)\\.)(.*)");
+
     private static final Pattern NEEDLESSLY_QUOTED = Pattern.compile("\"[^\\s\"\\\\=]+\"");
 
     /** Matches JRaft's warnings and errors about late votes and overlapping elections, which are harmless. */

@@ -12,7 +12,7 @@ import dev.nightjar.clientcore.Login;
 import dev.nightjar.clientcore.Request;
 import dev.nightjar.clientcore.Router;
 import dev.nightjar.clientcore.RpcException;
-import dev.nightjar.member.NightjarServer;
+import dev.nightjar.server.NightjarServer;
 import dev.nightjar.wire.inprocess.InProcessChannel;
 import dev.nightjar.wire.inprocess.InProcessResponses;
 import io.grpc.Status;

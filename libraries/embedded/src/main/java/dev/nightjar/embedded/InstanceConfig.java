@@ -5,8 +5,9 @@
 package dev.nightjar.embedded;
 
 import dev.nightjar.StartException;
+import dev.nightjar.base.Endpoint;
+import dev.nightjar.bootstrap.datadir.Identity;
 import dev.nightjar.clientcore.Credentials;
-import dev.nightjar.clientcore.remote.Endpoint;
 import dev.nightjar.clientcore.remote.FailoverRouter;
 import dev.nightjar.clientcore.remote.MemberConnection;
 import dev.nightjar.clientcore.remote.TlsSource;
@@ -15,8 +16,7 @@ import dev.nightjar.config.ServerUrl;
 import dev.nightjar.embedded.MemberList.Entry;
 import dev.nightjar.fs.FileSystem;
 import dev.nightjar.fs.OwnerOnlyFiles;
-import dev.nightjar.member.bootstrap.ManagedMembership;
-import dev.nightjar.node.datadir.Identity;
+import dev.nightjar.replication.join.ManagedMembership;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.NetworkInterface;

@@ -5,7 +5,7 @@
 package dev.nightjar.embedded;
 
 import dev.nightjar.StartException;
-import dev.nightjar.clientcore.remote.Endpoint;
+import dev.nightjar.base.Endpoint;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.embedded;
 
-import dev.nightjar.node.datadir.DirectoryMovedException;
-import dev.nightjar.node.datadir.MemberRemovedException;
+import dev.nightjar.bootstrap.datadir.DirectoryMovedException;
+import dev.nightjar.bootstrap.datadir.MemberRemovedException;
 import java.time.Duration;
 
 /**

@@ -18,6 +18,8 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 
 class ForwardingLoggerTest {
@@ -46,8 +48,8 @@ class ForwardingLoggerTest {
 
     @Test
     void pairs_become_part_of_the_message_under_the_original_class_name() {
-        listen("dev.nightjar.member.Pairs", Level.DEBUG);
-        var log = new ForwardingLogger("dev.nightjar.internal.member.Pairs");
+        listen("dev.nightjar.server.Pairs", Level.DEBUG);
+        var log = new ForwardingLogger("dev.nightjar.internal.server.Pairs");
 
         log.atInfo()
                 .addKeyValue("path", "/a/b")
@@ -69,8 +71,8 @@ class ForwardingLoggerTest {
 
     @Test
     void cause_is_forwarded_in_every_form() {
-        listen("dev.nightjar.member.Causes", Level.INFO);
-        var log = new ForwardingLogger("dev.nightjar.internal.member.Causes");
+        listen("dev.nightjar.server.Causes", Level.INFO);
+        var log = new ForwardingLogger("dev.nightjar.internal.server.Causes");
         var cause = new IOException("full");
 
         log.error("failed", cause);
@@ -81,6 +83,16 @@ class ForwardingLoggerTest {
         assertThat(events.list)
                 .hasSize(4)
                 .allMatch(event -> event.getThrowableProxy().getMessage().equals("full"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"backup", "bootstrap", "config", "gateway", "network", "peer", "standby"})
+    void no_module_is_taken_for_a_library(String module) {
+        listen("dev.nightjar." + module + ".Own", Level.INFO);
+
+        new ForwardingLogger("dev.nightjar.internal." + module + ".Own").info("started");
+
+        assertThat(lines()).containsExactly("INFO started");
     }
 
     @Test
@@ -108,8 +120,8 @@ class ForwardingLoggerTest {
 
     @Test
     void capture_includes_child_threads_and_ignores_the_host_log_level() throws Exception {
-        listen("dev.nightjar.member.Captured", Level.OFF);
-        var log = new ForwardingLogger("dev.nightjar.internal.member.Captured");
+        listen("dev.nightjar.server.Captured", Level.OFF);
+        var log = new ForwardingLogger("dev.nightjar.internal.server.Captured");
         List<String> captured = new CopyOnWriteArrayList<>();
 
         Thread child = ServerLog.capture(captured::add, () -> {

@@ -7,7 +7,7 @@ package dev.nightjar.embedded;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.NightjarException;
-import dev.nightjar.node.datadir.MemberRemovedException;
+import dev.nightjar.bootstrap.datadir.MemberRemovedException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Random;

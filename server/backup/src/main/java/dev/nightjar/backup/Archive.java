@@ -5,14 +5,15 @@
 package dev.nightjar.backup;
 
 import dev.nightjar.backup.Upload.Part;
-import dev.nightjar.backup.objectstore.ArchiveUrl;
 import dev.nightjar.backup.objectstore.ObjectStore;
-import dev.nightjar.mvcc.HistoryDigest;
-import dev.nightjar.mvcc.KvHash;
+import dev.nightjar.config.ArchiveUrl;
+import dev.nightjar.config.BackupConfig;
+import dev.nightjar.formats.snapshot.BackupRecord;
+import dev.nightjar.formats.snapshot.BackupRecord.Kind;
+import dev.nightjar.mvcc.hash.HistoryDigest;
+import dev.nightjar.mvcc.hash.KvHash;
 import dev.nightjar.mvcc.stamp.Stamp;
 import dev.nightjar.state.cluster.Timeline;
-import dev.nightjar.state.snapshot.BackupRecord;
-import dev.nightjar.state.snapshot.BackupRecord.Kind;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

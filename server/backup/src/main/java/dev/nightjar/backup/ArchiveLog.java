@@ -5,10 +5,10 @@
 package dev.nightjar.backup;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.formats.snapshot.BackupRecord;
 import dev.nightjar.mvcc.stamp.Stamp;
 import dev.nightjar.proto.mvccpb.KeyValue;
 import dev.nightjar.state.ProtoParser;
-import dev.nightjar.state.snapshot.BackupRecord;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;

@@ -6,9 +6,9 @@ package dev.nightjar.backup;
 
 import dev.nightjar.backup.Archive.Content;
 import dev.nightjar.backup.Archive.DamagedFileException;
-import dev.nightjar.mvcc.HistoryDigest;
-import dev.nightjar.mvcc.KvHash;
-import dev.nightjar.state.snapshot.BackupRecord;
+import dev.nightjar.formats.snapshot.BackupRecord;
+import dev.nightjar.mvcc.hash.HistoryDigest;
+import dev.nightjar.mvcc.hash.KvHash;
 import java.io.IOException;
 import java.util.List;
 import java.util.Objects;

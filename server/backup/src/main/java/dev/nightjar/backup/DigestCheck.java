@@ -5,8 +5,8 @@
 package dev.nightjar.backup;
 
 import dev.nightjar.backup.Archive.DamagedFileException;
-import dev.nightjar.mvcc.HistoryDigest;
-import dev.nightjar.state.snapshot.BackupRecord;
+import dev.nightjar.formats.snapshot.BackupRecord;
+import dev.nightjar.mvcc.hash.HistoryDigest;
 import java.io.IOException;
 import java.util.Collection;
 import java.util.HashSet;

@@ -6,7 +6,7 @@ package dev.nightjar.backup;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.backup.ArchiveLog.Change;
-import dev.nightjar.state.snapshot.BackupRecord;
+import dev.nightjar.formats.snapshot.BackupRecord;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;

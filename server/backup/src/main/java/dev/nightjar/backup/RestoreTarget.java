@@ -4,7 +4,7 @@
  */
 package dev.nightjar.backup;
 
-import dev.nightjar.state.snapshot.BackupRecord;
+import dev.nightjar.formats.snapshot.BackupRecord;
 import java.io.IOException;
 import java.time.Instant;
 

@@ -4,6 +4,10 @@
  */
 package dev.nightjar.backup;
 
+import dev.nightjar.formats.snapshot.RestoreSource;
+import dev.nightjar.formats.snapshot.SnapshotFile;
+import dev.nightjar.formats.snapshot.StoreBackup;
+import dev.nightjar.formats.snapshot.StoreRestore.RestoredState;
 import dev.nightjar.fs.FileSystem;
 import dev.nightjar.fs.OwnerOnlyFiles;
 import dev.nightjar.mvcc.MvccStore;
@@ -12,10 +16,6 @@ import dev.nightjar.mvcc.storage.engine.SegmentLog;
 import dev.nightjar.state.apply.Registries;
 import dev.nightjar.state.auth.LoginListener;
 import dev.nightjar.state.lease.LeaseTable;
-import dev.nightjar.state.snapshot.RestoreSource;
-import dev.nightjar.state.snapshot.SnapshotFile;
-import dev.nightjar.state.snapshot.StoreBackup;
-import dev.nightjar.state.snapshot.StoreRestore.RestoredState;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.backup;
 
-import dev.nightjar.mvcc.HistoryDigest;
+import dev.nightjar.mvcc.hash.HistoryDigest;
 import dev.nightjar.mvcc.storage.FrameInfo;
 import dev.nightjar.proto.v1.BackupStatus;
 import java.util.List;

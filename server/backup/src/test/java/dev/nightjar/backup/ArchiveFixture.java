@@ -7,8 +7,9 @@ package dev.nightjar.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.backup.objectstore.ArchiveUrl;
 import dev.nightjar.backup.objectstore.ObjectStore;
+import dev.nightjar.config.ArchiveUrl;
+import dev.nightjar.config.BackupConfig;
 import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.proto.v1.BackupStatus;
 import java.io.IOException;

@@ -12,7 +12,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import dev.nightjar.backup.ArchiveLog.Change;
 import dev.nightjar.backup.ArchiveLog.Query;
-import dev.nightjar.state.snapshot.BackupRecord;
+import dev.nightjar.formats.snapshot.BackupRecord;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Instant;

@@ -7,6 +7,7 @@ package dev.nightjar.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.config.BackupConfig;
 import dev.nightjar.state.cluster.History;
 import java.io.IOException;
 import java.util.Comparator;

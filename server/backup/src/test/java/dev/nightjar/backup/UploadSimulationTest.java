@@ -6,8 +6,9 @@ package dev.nightjar.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.backup.objectstore.ArchiveUrl;
 import dev.nightjar.backup.objectstore.ObjectStore;
+import dev.nightjar.config.ArchiveUrl;
+import dev.nightjar.config.BackupConfig;
 import dev.nightjar.fs.testing.FaultyFileSystem;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;

@@ -4,8 +4,6 @@
  */
 package dev.nightjar.config;
 
-import dev.nightjar.backup.BackupConfig;
-import dev.nightjar.backup.objectstore.ArchiveUrl;
 import dev.nightjar.base.GoDuration;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.config;
 
-import dev.nightjar.backup.BackupConfig;
 import dev.nightjar.base.GoDuration;
 import dev.nightjar.config.ServerConfig.CompactionMode;
 import dev.nightjar.config.StartRequest.Notice;

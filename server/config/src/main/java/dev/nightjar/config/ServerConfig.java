@@ -4,8 +4,6 @@
  */
 package dev.nightjar.config;
 
-import dev.nightjar.backup.BackupConfig;
-import dev.nightjar.standby.StandbyConfig;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

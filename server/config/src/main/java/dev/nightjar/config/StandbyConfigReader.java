@@ -4,7 +4,6 @@
  */
 package dev.nightjar.config;
 
-import dev.nightjar.standby.StandbyConfig;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

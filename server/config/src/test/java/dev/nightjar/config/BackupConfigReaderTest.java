@@ -6,7 +6,6 @@ package dev.nightjar.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.backup.BackupConfig;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

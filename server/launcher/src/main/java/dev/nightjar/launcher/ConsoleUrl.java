@@ -6,7 +6,7 @@ package dev.nightjar.launcher;
 
 import dev.nightjar.config.ServerConfig;
 import dev.nightjar.config.ServerUrl;
-import dev.nightjar.member.http.ConsoleHandler;
+import dev.nightjar.server.http.ConsoleHandler;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;

@@ -5,15 +5,15 @@
 package dev.nightjar.launcher;
 
 import dev.nightjar.base.tls.TlsFilesException;
+import dev.nightjar.bootstrap.MemberIds;
+import dev.nightjar.bootstrap.datadir.Identity;
+import dev.nightjar.bootstrap.datadir.UnusableFilesException;
 import dev.nightjar.config.ConfigException;
-import dev.nightjar.config.MemberIds;
 import dev.nightjar.config.ServerConfig;
-import dev.nightjar.member.NightjarServer;
-import dev.nightjar.member.StartupException;
-import dev.nightjar.member.tls.SelfSignedCertificates;
-import dev.nightjar.member.tls.SelfSignedCertificates.Kind;
-import dev.nightjar.node.datadir.Identity;
-import dev.nightjar.node.datadir.UnusableFilesException;
+import dev.nightjar.network.tls.SelfSignedCertificates;
+import dev.nightjar.network.tls.SelfSignedCertificates.Kind;
+import dev.nightjar.server.NightjarServer;
+import dev.nightjar.server.StartupException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

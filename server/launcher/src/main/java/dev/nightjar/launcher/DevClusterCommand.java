@@ -10,7 +10,7 @@ import dev.nightjar.config.ServerConfig;
 import dev.nightjar.launcher.DevClusterConfig.Ports;
 import dev.nightjar.launcher.logging.ClusterNoiseFilter;
 import dev.nightjar.launcher.logging.Logging;
-import dev.nightjar.member.StartupException;
+import dev.nightjar.server.StartupException;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;

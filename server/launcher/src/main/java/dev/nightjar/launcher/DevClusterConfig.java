@@ -6,7 +6,7 @@ package dev.nightjar.launcher;
 
 import dev.nightjar.config.ConfigException;
 import dev.nightjar.config.ServerConfig;
-import dev.nightjar.member.StartupException;
+import dev.nightjar.server.StartupException;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;

@@ -5,17 +5,17 @@
 package dev.nightjar.launcher;
 
 import com.google.protobuf.Message;
+import dev.nightjar.bootstrap.datadir.Identity;
+import dev.nightjar.bootstrap.datadir.UnusableFilesException;
 import dev.nightjar.config.ConfigException;
 import dev.nightjar.config.ServerConfig;
-import dev.nightjar.member.NightjarServer;
-import dev.nightjar.member.StartupException;
-import dev.nightjar.node.datadir.Identity;
-import dev.nightjar.node.datadir.UnusableFilesException;
 import dev.nightjar.proto.etcdserverpb.ClusterGrpc;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.proto.etcdserverpb.MemberRemoveRequest;
 import dev.nightjar.proto.v1.AddReplicaRequest;
 import dev.nightjar.proto.v1.AdminGrpc;
+import dev.nightjar.server.NightjarServer;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.state.ApiError;
 import dev.nightjar.wire.inprocess.InProcessResponses;
 import io.grpc.MethodDescriptor;

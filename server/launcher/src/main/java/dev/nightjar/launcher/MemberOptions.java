@@ -4,11 +4,11 @@
  */
 package dev.nightjar.launcher;
 
+import dev.nightjar.bootstrap.Bootstrap;
+import dev.nightjar.bootstrap.datadir.MemberInitializer;
 import dev.nightjar.config.ConfigException;
 import dev.nightjar.config.InitialCluster;
 import dev.nightjar.config.ServerConfig;
-import dev.nightjar.member.bootstrap.Bootstrap;
-import dev.nightjar.node.datadir.MemberInitializer;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;

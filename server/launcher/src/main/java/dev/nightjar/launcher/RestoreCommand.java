@@ -4,18 +4,18 @@
  */
 package dev.nightjar.launcher;
 
+import dev.nightjar.bootstrap.Bootstrap;
+import dev.nightjar.bootstrap.datadir.MemberInitializer;
+import dev.nightjar.bootstrap.datadir.StartingPoint;
+import dev.nightjar.bootstrap.datadir.UnusableFilesException;
+import dev.nightjar.bootstrap.memory.MemoryPools;
 import dev.nightjar.cli.ProgressBar;
-import dev.nightjar.config.MemoryPools;
 import dev.nightjar.config.ResourceBudget;
 import dev.nightjar.config.Version;
-import dev.nightjar.member.bootstrap.Bootstrap;
-import dev.nightjar.node.datadir.MemberInitializer;
-import dev.nightjar.node.datadir.StartingPoint;
-import dev.nightjar.node.datadir.UnusableFilesException;
-import dev.nightjar.state.bbolt.Database;
-import dev.nightjar.state.snapshot.SnapshotFile;
-import dev.nightjar.state.snapshot.StateSize;
-import dev.nightjar.state.snapshot.StoreRestore;
+import dev.nightjar.formats.bbolt.Database;
+import dev.nightjar.formats.snapshot.SnapshotFile;
+import dev.nightjar.formats.snapshot.StateSize;
+import dev.nightjar.formats.snapshot.StoreRestore;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.lang.foreign.Arena;

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.launcher;
 
+import dev.nightjar.bootstrap.datadir.UnusableFilesException;
 import dev.nightjar.cli.CompletionCommand;
 import dev.nightjar.cli.HelpCommand;
 import dev.nightjar.cli.HelpLayout;
@@ -12,9 +13,8 @@ import dev.nightjar.cli.UsageErrors;
 import dev.nightjar.config.RemovedFlags;
 import dev.nightjar.config.Usage;
 import dev.nightjar.fs.FileErrors;
-import dev.nightjar.member.StartupException;
 import dev.nightjar.mvcc.storage.StoreFailedException;
-import dev.nightjar.node.datadir.UnusableFilesException;
+import dev.nightjar.server.StartupException;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.io.PrintWriter;

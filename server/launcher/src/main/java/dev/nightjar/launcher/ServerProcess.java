@@ -6,6 +6,10 @@ package dev.nightjar.launcher;
 
 import static dev.nightjar.config.ServerUrl.toStrings;
 
+import dev.nightjar.bootstrap.datadir.EtcdImport;
+import dev.nightjar.bootstrap.datadir.Identity;
+import dev.nightjar.bootstrap.datadir.MemberRemovedException;
+import dev.nightjar.bootstrap.datadir.UnusableFilesException;
 import dev.nightjar.config.CommandLine;
 import dev.nightjar.config.ConfigException;
 import dev.nightjar.config.InitialCluster;
@@ -15,12 +19,8 @@ import dev.nightjar.config.ServerUrl;
 import dev.nightjar.config.Version;
 import dev.nightjar.fs.FileErrors;
 import dev.nightjar.launcher.logging.Logging;
-import dev.nightjar.member.NightjarServer;
-import dev.nightjar.member.StartupException;
-import dev.nightjar.node.datadir.EtcdImport;
-import dev.nightjar.node.datadir.Identity;
-import dev.nightjar.node.datadir.MemberRemovedException;
-import dev.nightjar.node.datadir.UnusableFilesException;
+import dev.nightjar.server.NightjarServer;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.server.WireServer.ListenException;
 import java.nio.file.Files;

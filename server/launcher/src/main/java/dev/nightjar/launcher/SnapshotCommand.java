@@ -4,9 +4,9 @@
  */
 package dev.nightjar.launcher;
 
-import dev.nightjar.state.bbolt.Database;
-import dev.nightjar.state.snapshot.SnapshotFile;
-import dev.nightjar.state.snapshot.SnapshotStatus;
+import dev.nightjar.formats.bbolt.Database;
+import dev.nightjar.formats.snapshot.SnapshotFile;
+import dev.nightjar.formats.snapshot.SnapshotStatus;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.lang.foreign.Arena;

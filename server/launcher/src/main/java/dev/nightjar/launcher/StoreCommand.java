@@ -4,12 +4,12 @@
  */
 package dev.nightjar.launcher;
 
+import dev.nightjar.bootstrap.datadir.OfflineDataDirectory;
+import dev.nightjar.bootstrap.datadir.UnusableFilesException;
 import dev.nightjar.consensus.jraft.RaftFiles;
 import dev.nightjar.fs.FileSystem;
 import dev.nightjar.mvcc.offline.StoreStats;
-import dev.nightjar.node.RaftIndex;
-import dev.nightjar.node.datadir.OfflineDataDirectory;
-import dev.nightjar.node.datadir.UnusableFilesException;
+import dev.nightjar.state.cluster.RaftIndex;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.launcher;
 
+import dev.nightjar.bootstrap.datadir.OfflineDataDirectory;
 import dev.nightjar.cli.ProgressBar;
 import dev.nightjar.consensus.LogCorruptException;
 import dev.nightjar.consensus.RaftLogCheck;
@@ -12,7 +13,6 @@ import dev.nightjar.fs.FileSystem;
 import dev.nightjar.mvcc.offline.StoreCheck;
 import dev.nightjar.mvcc.storage.engine.CheckResult;
 import dev.nightjar.mvcc.storage.engine.CheckResult.Finding;
-import dev.nightjar.node.datadir.OfflineDataDirectory;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;

@@ -10,7 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.nightjar.config.ConfigException;
 import dev.nightjar.config.LogLevel;
 import dev.nightjar.config.ServerConfig;
-import dev.nightjar.member.StartupException;
+import dev.nightjar.server.StartupException;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;

@@ -8,12 +8,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.spi.ILoggingEvent;
+import dev.nightjar.bootstrap.datadir.MemberRemovedException;
+import dev.nightjar.bootstrap.handshake.MemberLostException;
 import dev.nightjar.config.ConfigException;
 import dev.nightjar.config.ServerConfig;
 import dev.nightjar.config.ServerUrl;
-import dev.nightjar.member.StartupException;
-import dev.nightjar.node.datadir.MemberRemovedException;
-import dev.nightjar.node.handshake.MemberLostException;
+import dev.nightjar.server.StartupException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

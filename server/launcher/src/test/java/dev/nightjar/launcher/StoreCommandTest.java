@@ -13,7 +13,7 @@ import dev.nightjar.consensus.LogObserver;
 import dev.nightjar.consensus.log.LogOptions;
 import dev.nightjar.consensus.log.RaftLog;
 import dev.nightjar.fs.FileSystem;
-import dev.nightjar.member.NightjarServer;
+import dev.nightjar.server.NightjarServer;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;

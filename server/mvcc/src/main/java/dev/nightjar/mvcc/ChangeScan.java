@@ -6,6 +6,8 @@ package dev.nightjar.mvcc;
 
 import dev.nightjar.mvcc.index.ChangeWord;
 import dev.nightjar.mvcc.index.IndexScan;
+import dev.nightjar.mvcc.read.RangeReader;
+import dev.nightjar.mvcc.read.ReadScope;
 import dev.nightjar.mvcc.storage.FrameInfo;
 import dev.nightjar.mvcc.storage.RecordStore;
 import dev.nightjar.mvcc.storage.StoredRecord;

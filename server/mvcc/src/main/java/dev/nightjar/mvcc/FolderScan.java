@@ -4,13 +4,16 @@
  */
 package dev.nightjar.mvcc;
 
-import static dev.nightjar.mvcc.PublishedState.UNKNOWN_COUNT;
+import static dev.nightjar.mvcc.read.PublishedState.UNKNOWN_COUNT;
 
 import com.google.protobuf.UnsafeByteOperations;
 import dev.nightjar.mvcc.index.IndexCursor;
 import dev.nightjar.mvcc.index.IndexScan;
 import dev.nightjar.mvcc.index.KeyIndex;
 import dev.nightjar.mvcc.range.KeyRange;
+import dev.nightjar.mvcc.read.FutureRevisionException;
+import dev.nightjar.mvcc.read.ReadScope;
+import dev.nightjar.mvcc.read.RevisionCompactedException;
 import dev.nightjar.proto.v1.ListEntry;
 import dev.nightjar.proto.v1.ListKeysRequest;
 import dev.nightjar.proto.v1.ListKeysResponse;

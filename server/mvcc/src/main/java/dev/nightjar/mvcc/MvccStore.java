@@ -4,6 +4,7 @@
  */
 package dev.nightjar.mvcc;
 
+import dev.nightjar.mvcc.compaction.Compaction;
 import dev.nightjar.mvcc.rows.RowTable;
 import dev.nightjar.mvcc.storage.RecordStore;
 import java.io.IOException;
@@ -21,6 +22,9 @@ import java.util.concurrent.Executor;
  * </ul>
  */
 public final class MvccStore extends StoreWriter implements AutoCloseable {
+    /** The largest revision that the index can represent. */
+    public static final long MAX_REVISION = (1L << 47) - 1;
+
 
     private MvccStore(StoreState initial, BatchPermit batchPermit, Executor background) {
         super(initial, batchPermit, background);

@@ -4,6 +4,9 @@
  */
 package dev.nightjar.mvcc;
 
+import dev.nightjar.mvcc.hash.EtcdRecord;
+import dev.nightjar.mvcc.read.ReadScope;
+import dev.nightjar.mvcc.read.Retention;
 import dev.nightjar.mvcc.stamp.Stamp;
 import dev.nightjar.mvcc.storage.FrameInfo;
 import dev.nightjar.mvcc.storage.RecordStore;

@@ -7,6 +7,9 @@ package dev.nightjar.mvcc;
 import dev.nightjar.fs.DiskReads;
 import dev.nightjar.mvcc.index.KeyBytes;
 import dev.nightjar.mvcc.index.KeyScan;
+import dev.nightjar.mvcc.read.RangeCursor;
+import dev.nightjar.mvcc.read.RangeQuery;
+import dev.nightjar.mvcc.read.ReadScope;
 
 /** Estimates the cost of reads before they are admitted. Thread-safe. */
 public final class ReadEstimate {

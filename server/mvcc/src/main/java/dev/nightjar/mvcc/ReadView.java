@@ -4,8 +4,22 @@
  */
 package dev.nightjar.mvcc;
 
+import dev.nightjar.mvcc.changes.Change;
+import dev.nightjar.mvcc.changes.ChangeHistory;
+import dev.nightjar.mvcc.changes.RevisionChanges;
+import dev.nightjar.mvcc.changes.StoreChanges;
 import dev.nightjar.mvcc.index.IndexScan;
 import dev.nightjar.mvcc.index.KeyBytes;
+import dev.nightjar.mvcc.read.KvView;
+import dev.nightjar.mvcc.read.PublishedState;
+import dev.nightjar.mvcc.read.RangeCursor;
+import dev.nightjar.mvcc.read.RangeQuery;
+import dev.nightjar.mvcc.read.RangeReader;
+import dev.nightjar.mvcc.read.RangeResult;
+import dev.nightjar.mvcc.read.ReadScope;
+import dev.nightjar.mvcc.read.ResponseBudget;
+import dev.nightjar.mvcc.read.Retention;
+import dev.nightjar.mvcc.read.RevisionCompactedException;
 import dev.nightjar.mvcc.storage.RecordStore;
 import java.util.Arrays;
 import java.util.Map;

@@ -4,6 +4,7 @@
  */
 package dev.nightjar.mvcc;
 
+import dev.nightjar.mvcc.read.ReadScope;
 import dev.nightjar.mvcc.rows.Row;
 import dev.nightjar.mvcc.rows.RowTypes;
 import dev.nightjar.mvcc.stamp.Stamp;

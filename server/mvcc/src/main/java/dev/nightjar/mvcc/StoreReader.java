@@ -4,7 +4,18 @@
  */
 package dev.nightjar.mvcc;
 
+import dev.nightjar.mvcc.changes.ChangeSource;
+import dev.nightjar.mvcc.changes.StoreChanges;
+import dev.nightjar.mvcc.compaction.CompactionStatus;
+import dev.nightjar.mvcc.hash.KvHash;
 import dev.nightjar.mvcc.index.KeyIndex;
+import dev.nightjar.mvcc.read.RangeCursor;
+import dev.nightjar.mvcc.read.RangeQuery;
+import dev.nightjar.mvcc.read.RangeReader;
+import dev.nightjar.mvcc.read.RangeResult;
+import dev.nightjar.mvcc.read.ReadScope;
+import dev.nightjar.mvcc.read.ResponseBudget;
+import dev.nightjar.mvcc.read.Retention;
 import dev.nightjar.mvcc.storage.Backlog;
 import dev.nightjar.mvcc.storage.CorruptStoreException;
 import dev.nightjar.mvcc.storage.FrameInfo;

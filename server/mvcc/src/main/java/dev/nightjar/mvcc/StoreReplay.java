@@ -6,6 +6,7 @@ package dev.nightjar.mvcc;
 
 import dev.nightjar.mvcc.index.ChangeWord;
 import dev.nightjar.mvcc.index.KeyIndex;
+import dev.nightjar.mvcc.read.KvView;
 import dev.nightjar.mvcc.rows.Rows;
 import dev.nightjar.mvcc.storage.RecordStore;
 import dev.nightjar.mvcc.storage.StoredRecord;

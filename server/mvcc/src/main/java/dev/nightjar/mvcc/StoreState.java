@@ -4,9 +4,13 @@
  */
 package dev.nightjar.mvcc;
 
+import dev.nightjar.mvcc.compaction.Compaction;
+import dev.nightjar.mvcc.compaction.CompactionHashes;
 import dev.nightjar.mvcc.index.IndexSnapshot;
 import dev.nightjar.mvcc.index.KeyIndex;
 import dev.nightjar.mvcc.index.ReplayCompaction;
+import dev.nightjar.mvcc.read.PublishedState;
+import dev.nightjar.mvcc.read.ReadScope;
 import dev.nightjar.mvcc.rows.RowTable;
 import dev.nightjar.mvcc.rows.RowTypes;
 import dev.nightjar.mvcc.rows.Rows;

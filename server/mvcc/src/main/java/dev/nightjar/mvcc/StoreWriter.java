@@ -4,9 +4,13 @@
  */
 package dev.nightjar.mvcc;
 
+import dev.nightjar.mvcc.changes.Change;
 import dev.nightjar.mvcc.index.ChangeWord;
 import dev.nightjar.mvcc.index.IndexScan;
 import dev.nightjar.mvcc.index.KeyIndex;
+import dev.nightjar.mvcc.read.KvView;
+import dev.nightjar.mvcc.read.RangeReader;
+import dev.nightjar.mvcc.read.ReadScope;
 import dev.nightjar.mvcc.rows.Row;
 import dev.nightjar.mvcc.rows.RowTable;
 import dev.nightjar.mvcc.rows.RowTypes;
@@ -58,7 +62,7 @@ public abstract sealed class StoreWriter extends StoreReader permits MvccStore {
         return writeState.batch.current().revision();
     }
 
-    /** Returns the {@link HistoryDigest} of all writes, whether or not they are published. */
+    /** Returns the {@code HistoryDigest} of all writes, whether or not they are published. */
     public int currentDigest() {
         return writeState.batch.digest();
     }
@@ -174,7 +178,7 @@ public abstract sealed class StoreWriter extends StoreReader permits MvccStore {
     }
 
     /**
-     * Advances the compacted revision. Readers see it after the next {@link #publish}; {@link Compaction} reclaims the
+     * Advances the compacted revision. Readers see it after the next {@link #publish}; {@code Compaction} reclaims the
      * space later.
      *
      * @throws RevisionCompactedException if {@code revision} is not above the current compacted revision

@@ -4,7 +4,13 @@
  */
 package dev.nightjar.mvcc;
 
+import dev.nightjar.mvcc.changes.Change;
+import dev.nightjar.mvcc.hash.HistoryDigest;
 import dev.nightjar.mvcc.index.IndexSnapshot;
+import dev.nightjar.mvcc.read.FutureRevisionException;
+import dev.nightjar.mvcc.read.KvView;
+import dev.nightjar.mvcc.read.ReadScope;
+import dev.nightjar.mvcc.read.RevisionCompactedException;
 import dev.nightjar.mvcc.rows.Rows;
 import dev.nightjar.mvcc.stamp.Stamp;
 import dev.nightjar.mvcc.storage.Frame;

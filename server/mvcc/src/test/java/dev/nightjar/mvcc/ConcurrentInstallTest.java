@@ -12,6 +12,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.fs.testing.AlsoWithWindowsRules;
 import dev.nightjar.fs.testing.TestFileSystems;
+import dev.nightjar.mvcc.changes.Change;
+import dev.nightjar.mvcc.changes.ChangeSource;
+import dev.nightjar.mvcc.read.RangeCursor;
+import dev.nightjar.mvcc.read.RangeResult;
+import dev.nightjar.mvcc.read.ResponseBudget;
+import dev.nightjar.mvcc.read.Retention;
 import dev.nightjar.mvcc.storage.engine.SegmentLog;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -9,6 +9,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.fs.testing.AlsoWithWindowsRules;
 import dev.nightjar.fs.testing.TestFileSystems;
+import dev.nightjar.mvcc.read.KvView;
+import dev.nightjar.mvcc.read.RangeQuery;
+import dev.nightjar.mvcc.read.RangeResult;
+import dev.nightjar.mvcc.read.RevisionCompactedException;
 import dev.nightjar.mvcc.storage.engine.SegmentLog;
 import java.io.IOException;
 import java.nio.ByteBuffer;

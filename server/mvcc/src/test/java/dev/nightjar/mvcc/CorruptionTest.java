@@ -17,6 +17,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.fs.testing.FaultyFileSystem;
+import dev.nightjar.mvcc.changes.Change;
+import dev.nightjar.mvcc.changes.RevisionChanges;
+import dev.nightjar.mvcc.hash.EtcdRecord;
+import dev.nightjar.mvcc.read.KvView;
+import dev.nightjar.mvcc.read.RangeCursor;
+import dev.nightjar.mvcc.read.RangeQuery;
+import dev.nightjar.mvcc.read.ResponseBudget;
 import dev.nightjar.mvcc.storage.CorruptStoreException;
 import dev.nightjar.mvcc.storage.engine.SegmentLog;
 import java.io.IOException;

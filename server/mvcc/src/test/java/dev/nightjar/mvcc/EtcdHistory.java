@@ -4,6 +4,7 @@
  */
 package dev.nightjar.mvcc;
 
+import dev.nightjar.mvcc.hash.KvHash;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

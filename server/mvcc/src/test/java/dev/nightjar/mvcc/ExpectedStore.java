@@ -10,6 +10,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.mvcc.index.KeyIndex;
+import dev.nightjar.mvcc.read.RangeResult;
 import dev.nightjar.mvcc.rows.Row;
 import dev.nightjar.mvcc.storage.MemoryRecordStore;
 import dev.nightjar.mvcc.storage.RecordType;

@@ -11,6 +11,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.mvcc.index.IndexScan;
+import dev.nightjar.mvcc.read.FutureRevisionException;
+import dev.nightjar.mvcc.read.RevisionCompactedException;
 import dev.nightjar.proto.v1.ListEntry;
 import dev.nightjar.proto.v1.ListKeysRequest;
 import dev.nightjar.proto.v1.ListKeysResponse;

@@ -18,6 +18,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.fs.testing.FaultyFileSystem;
+import dev.nightjar.mvcc.compaction.CompactionHashes;
+import dev.nightjar.mvcc.hash.KvHash;
+import dev.nightjar.mvcc.read.RevisionCompactedException;
 import dev.nightjar.mvcc.storage.MemoryRecordStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;

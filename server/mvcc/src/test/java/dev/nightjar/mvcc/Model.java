@@ -4,6 +4,7 @@
  */
 package dev.nightjar.mvcc;
 
+import dev.nightjar.mvcc.read.RangeQuery;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;

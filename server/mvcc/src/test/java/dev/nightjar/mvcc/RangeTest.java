@@ -12,10 +12,13 @@ import static dev.nightjar.mvcc.StoreTestUtil.keys;
 import static dev.nightjar.mvcc.StoreTestUtil.put;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.mvcc.RangeQuery.RevisionFilter;
-import dev.nightjar.mvcc.RangeQuery.SortOrder;
-import dev.nightjar.mvcc.RangeQuery.SortTarget;
 import dev.nightjar.mvcc.index.IndexScan;
+import dev.nightjar.mvcc.read.KvView;
+import dev.nightjar.mvcc.read.RangeQuery;
+import dev.nightjar.mvcc.read.RangeQuery.RevisionFilter;
+import dev.nightjar.mvcc.read.RangeQuery.SortOrder;
+import dev.nightjar.mvcc.read.RangeQuery.SortTarget;
+import dev.nightjar.mvcc.read.RangeResult;
 import dev.nightjar.mvcc.storage.MemoryRecordStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;

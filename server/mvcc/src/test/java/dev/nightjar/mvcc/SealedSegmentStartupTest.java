@@ -20,6 +20,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.nightjar.fs.testing.AlsoWithWindowsRules;
 import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.fs.testing.TestFileSystems;
+import dev.nightjar.mvcc.changes.Change;
 import dev.nightjar.mvcc.storage.CorruptStoreException;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -14,7 +14,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.fs.testing.FaultyFileSystem;
 import dev.nightjar.fs.testing.TestFileSystems;
+import dev.nightjar.mvcc.changes.Change;
 import dev.nightjar.mvcc.range.KeyRange;
+import dev.nightjar.mvcc.read.KvView;
+import dev.nightjar.mvcc.read.RangeQuery;
 import dev.nightjar.mvcc.scan.LogScan;
 import dev.nightjar.mvcc.storage.engine.SegmentLog;
 import dev.nightjar.proto.v1.LogEntry;

@@ -5,8 +5,8 @@
 package dev.nightjar.services;
 
 import dev.nightjar.mvcc.stamp.Author;
-import dev.nightjar.node.RaftStatus;
-import dev.nightjar.node.proposal.ReadBarrier;
+import dev.nightjar.replication.RaftStatus;
+import dev.nightjar.replication.proposal.ReadBarrier;
 import dev.nightjar.services.token.AuthHeaders;
 import dev.nightjar.services.token.TokenProvider;
 import dev.nightjar.state.ApiError;

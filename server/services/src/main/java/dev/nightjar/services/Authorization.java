@@ -4,8 +4,8 @@
  */
 package dev.nightjar.services;
 
-import dev.nightjar.mvcc.Retention;
-import dev.nightjar.node.admission.RetentionLimiter.Registration;
+import dev.nightjar.mvcc.read.Retention;
+import dev.nightjar.replication.admission.RetentionLimiter.Registration;
 import dev.nightjar.state.ApiError;
 import dev.nightjar.state.auth.Caller;
 import dev.nightjar.state.auth.RequestPermissions;

@@ -5,9 +5,9 @@
 package dev.nightjar.services;
 
 import dev.nightjar.base.Supervisor;
-import dev.nightjar.mvcc.Retention;
-import dev.nightjar.node.admission.RetentionLimiter;
-import dev.nightjar.node.admission.RetentionLimiter.Registration;
+import dev.nightjar.mvcc.read.Retention;
+import dev.nightjar.replication.admission.RetentionLimiter;
+import dev.nightjar.replication.admission.RetentionLimiter.Registration;
 import dev.nightjar.services.AccessPolicy.Freshness;
 import dev.nightjar.services.Authenticator.CallCredentials;
 import dev.nightjar.services.Authenticator.Wait;

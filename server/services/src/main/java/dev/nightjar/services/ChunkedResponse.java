@@ -4,8 +4,8 @@
  */
 package dev.nightjar.services;
 
-import dev.nightjar.mvcc.ChunkedRead;
-import dev.nightjar.mvcc.RangeCursor;
+import dev.nightjar.mvcc.read.ChunkedRead;
+import dev.nightjar.mvcc.read.RangeCursor;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;

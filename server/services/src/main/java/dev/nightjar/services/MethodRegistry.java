@@ -6,7 +6,7 @@ package dev.nightjar.services;
 
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
-import dev.nightjar.node.admission.RetentionLimiter;
+import dev.nightjar.replication.admission.RetentionLimiter;
 import dev.nightjar.services.audit.AuditLog;
 import dev.nightjar.state.ProtoParser;
 import dev.nightjar.wire.RawCall;

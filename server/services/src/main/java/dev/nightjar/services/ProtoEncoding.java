@@ -6,7 +6,7 @@ package dev.nightjar.services;
 
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.MessageLite;
-import dev.nightjar.mvcc.ChunkedRead;
+import dev.nightjar.mvcc.read.ChunkedRead;
 import dev.nightjar.wire.RawCall;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;

@@ -5,7 +5,7 @@
 package dev.nightjar.services;
 
 import com.google.protobuf.MessageLite;
-import dev.nightjar.mvcc.ChunkedRead;
+import dev.nightjar.mvcc.read.ChunkedRead;
 import dev.nightjar.wire.RawCall;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.services;
 
-import dev.nightjar.node.admission.StateGrowth;
+import dev.nightjar.replication.admission.StateGrowth;
 import dev.nightjar.state.ApiError;
 import dev.nightjar.state.apply.CommandType;
 import dev.nightjar.state.apply.Result;

@@ -4,11 +4,11 @@
  */
 package dev.nightjar.services;
 
-import dev.nightjar.node.WritePath;
-import dev.nightjar.node.admission.StateLimit;
-import dev.nightjar.node.admission.StoreQuota;
-import dev.nightjar.node.proposal.PendingWrite;
-import dev.nightjar.node.proposal.ReadBarrier;
+import dev.nightjar.replication.WritePath;
+import dev.nightjar.replication.admission.StateLimit;
+import dev.nightjar.replication.admission.StoreQuota;
+import dev.nightjar.replication.proposal.PendingWrite;
+import dev.nightjar.replication.proposal.ReadBarrier;
 import dev.nightjar.services.Verdict.Pass;
 import dev.nightjar.services.Verdict.Reject;
 import dev.nightjar.services.Verdict.Wait;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.services;
 
-import dev.nightjar.node.datadir.Corruption;
+import dev.nightjar.bootstrap.datadir.Corruption;
 import dev.nightjar.state.ApiError;
 import dev.nightjar.state.ProtoParser.TooManyElementsException;
 import io.grpc.Status;

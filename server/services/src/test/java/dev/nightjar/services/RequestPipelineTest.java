@@ -7,7 +7,6 @@ package dev.nightjar.services;
 import static dev.nightjar.services.subscribe.TestMember.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.node.Node;
 import dev.nightjar.proto.etcdserverpb.AuthEnableRequest;
 import dev.nightjar.proto.etcdserverpb.AuthGrpc;
 import dev.nightjar.proto.etcdserverpb.AuthUserAddRequest;
@@ -15,6 +14,7 @@ import dev.nightjar.proto.etcdserverpb.AuthUserGrantRoleRequest;
 import dev.nightjar.proto.etcdserverpb.KVGrpc;
 import dev.nightjar.proto.etcdserverpb.PutRequest;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
+import dev.nightjar.replication.Node;
 import dev.nightjar.services.subscribe.TestMember;
 import dev.nightjar.state.ApiError;
 import dev.nightjar.wire.inprocess.InProcessResponses;

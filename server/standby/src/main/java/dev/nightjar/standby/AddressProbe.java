@@ -4,7 +4,7 @@
  */
 package dev.nightjar.standby;
 
-import dev.nightjar.clientcore.remote.Endpoint;
+import dev.nightjar.base.Endpoint;
 import dev.nightjar.proto.v1.SourceAddress;
 import dev.nightjar.proto.v1.SourceAddress.Outcome;
 import java.io.IOException;

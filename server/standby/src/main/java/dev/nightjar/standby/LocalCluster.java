@@ -4,11 +4,11 @@
  */
 package dev.nightjar.standby;
 
+import dev.nightjar.formats.snapshot.StateSize;
 import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.state.apply.CommandType;
 import dev.nightjar.state.apply.Registries;
 import dev.nightjar.state.apply.Result;
-import dev.nightjar.state.snapshot.StateSize;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;

@@ -6,6 +6,7 @@ package dev.nightjar.standby;
 
 import dev.nightjar.base.ThreadTracker;
 import dev.nightjar.clientcore.Rpc;
+import dev.nightjar.config.StandbyConfig;
 import dev.nightjar.fs.FileErrors;
 import dev.nightjar.mvcc.stamp.RevisionBump;
 import dev.nightjar.proto.internal.ForcedPromotion;

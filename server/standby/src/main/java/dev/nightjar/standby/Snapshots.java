@@ -5,6 +5,7 @@
 package dev.nightjar.standby;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.formats.snapshot.SourceSnapshot;
 import dev.nightjar.fs.FileErrors;
 import dev.nightjar.fs.OwnerOnlyFiles;
 import dev.nightjar.proto.internal.StagedSnapshot;
@@ -12,7 +13,6 @@ import dev.nightjar.proto.internal.StandbyCommand;
 import dev.nightjar.proto.internal.StandbyState;
 import dev.nightjar.proto.v1.StandbyStatus.State;
 import dev.nightjar.state.auth.AuthSnapshot;
-import dev.nightjar.state.snapshot.SourceSnapshot;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;

@@ -4,14 +4,15 @@
  */
 package dev.nightjar.standby;
 
+import dev.nightjar.base.Endpoint;
 import dev.nightjar.base.UserInput;
 import dev.nightjar.clientcore.CallbackThreads;
 import dev.nightjar.clientcore.Credentials;
 import dev.nightjar.clientcore.Errors;
-import dev.nightjar.clientcore.remote.Endpoint;
 import dev.nightjar.clientcore.remote.MemberConnection;
 import dev.nightjar.clientcore.remote.NettyConnector;
 import dev.nightjar.clientcore.remote.TlsSource;
+import dev.nightjar.config.StandbyConfig;
 import dev.nightjar.fs.FileErrors;
 import dev.nightjar.proto.internal.StandbyState;
 import dev.nightjar.proto.v1.SourceAddress;

@@ -7,6 +7,7 @@ package dev.nightjar.standby;
 import dev.nightjar.base.FenceIds;
 import dev.nightjar.base.ThreadTracker;
 import dev.nightjar.clientcore.RpcException;
+import dev.nightjar.config.StandbyConfig;
 import dev.nightjar.proto.internal.StandbyState;
 import dev.nightjar.proto.v1.StandbyStatus;
 import dev.nightjar.proto.v1.StandbyStatus.State;

@@ -6,7 +6,7 @@ package dev.nightjar.testkit;
 
 import dev.nightjar.config.ConfigException;
 import dev.nightjar.config.ServerConfig;
-import dev.nightjar.member.StartupException;
+import dev.nightjar.server.StartupException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;

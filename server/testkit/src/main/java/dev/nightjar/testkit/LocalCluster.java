@@ -5,7 +5,7 @@
 package dev.nightjar.testkit;
 
 import dev.nightjar.config.ServerConfig;
-import dev.nightjar.member.StartupException;
+import dev.nightjar.server.StartupException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

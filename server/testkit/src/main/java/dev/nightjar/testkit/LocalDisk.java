@@ -5,8 +5,8 @@
 package dev.nightjar.testkit;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.nightjar.bootstrap.datadir.MemberDisk;
 import dev.nightjar.fs.FileSystem;
-import dev.nightjar.node.datadir.MemberDisk;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;

@@ -4,19 +4,19 @@
  */
 package dev.nightjar.testkit;
 
+import dev.nightjar.bootstrap.Bootstrap;
+import dev.nightjar.bootstrap.BootstrapException;
+import dev.nightjar.bootstrap.Bootstrapper;
+import dev.nightjar.bootstrap.datadir.MemberInitializer;
+import dev.nightjar.bootstrap.datadir.MemberRemovedException;
+import dev.nightjar.bootstrap.datadir.StartingPoint;
+import dev.nightjar.bootstrap.datadir.UnusableFilesException;
 import dev.nightjar.config.ServerConfig;
-import dev.nightjar.member.NightjarServer;
-import dev.nightjar.member.ServerEnvironment;
-import dev.nightjar.member.StartupException;
-import dev.nightjar.member.bootstrap.Bootstrap;
-import dev.nightjar.member.bootstrap.BootstrapException;
-import dev.nightjar.member.bootstrap.Bootstrapper;
-import dev.nightjar.member.metrics.Metrics;
-import dev.nightjar.node.datadir.MemberInitializer;
-import dev.nightjar.node.datadir.MemberRemovedException;
-import dev.nightjar.node.datadir.StartingPoint;
-import dev.nightjar.node.datadir.UnusableFilesException;
-import dev.nightjar.state.snapshot.StoreRestore;
+import dev.nightjar.formats.snapshot.StoreRestore;
+import dev.nightjar.server.NightjarServer;
+import dev.nightjar.server.ServerEnvironment;
+import dev.nightjar.server.StartupException;
+import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.wire.EventLoops;
 import io.netty.channel.EventLoop;
 import java.io.IOException;

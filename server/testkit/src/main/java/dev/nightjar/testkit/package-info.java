@@ -4,7 +4,7 @@
  */
 /**
  * Runs a cluster in one JVM and injects network, disk and process faults, for tests and local experiments. Faults are
- * injected through {@link dev.nightjar.member.ServerEnvironment}. Start reading at
+ * injected through {@link dev.nightjar.server.ServerEnvironment}. Start reading at
  * {@link dev.nightjar.testkit.LocalCluster}.
  */
 @org.jspecify.annotations.NullMarked

@@ -10,7 +10,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.member.StartupException;
 import dev.nightjar.proto.etcdserverpb.Compare;
 import dev.nightjar.proto.etcdserverpb.DefragmentRequest;
 import dev.nightjar.proto.etcdserverpb.DeleteRangeRequest;
@@ -25,6 +24,7 @@ import dev.nightjar.proto.etcdserverpb.TxnRequest;
 import dev.nightjar.proto.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.proto.etcdserverpb.WatchGrpc;
 import dev.nightjar.proto.etcdserverpb.WatchRequest;
+import dev.nightjar.server.StartupException;
 import io.grpc.CallOptions;
 import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;

@@ -6,9 +6,9 @@ package dev.nightjar.testkit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.member.StartupException;
 import dev.nightjar.proto.v1.MemberInfo;
 import dev.nightjar.proto.v1.MemberInfo.Role;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.wire.testing.Polling;
 import java.util.List;
 import java.util.Map;

@@ -7,11 +7,11 @@ package dev.nightjar.testkit;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.member.StartupException;
 import dev.nightjar.proto.etcdserverpb.AlarmMember;
 import dev.nightjar.proto.etcdserverpb.AlarmRequest;
 import dev.nightjar.proto.etcdserverpb.AlarmType;
 import dev.nightjar.proto.health.HealthCheckResponse.ServingStatus;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.wire.testing.Polling;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;

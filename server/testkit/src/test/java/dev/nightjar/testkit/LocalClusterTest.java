@@ -9,8 +9,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.common.util.concurrent.ListenableFuture;
-import dev.nightjar.member.StartupException;
 import dev.nightjar.proto.etcdserverpb.RangeResponse;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.ClusterSettings.MemberPorts;
 import java.net.InetAddress;
 import java.net.ServerSocket;

@@ -7,10 +7,10 @@ package dev.nightjar.testkit;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.bootstrap.datadir.MemberDisk;
 import dev.nightjar.fs.FileHandle;
 import dev.nightjar.fs.FileSystem;
 import dev.nightjar.fs.FileSystem.OpenMode;
-import dev.nightjar.node.datadir.MemberDisk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

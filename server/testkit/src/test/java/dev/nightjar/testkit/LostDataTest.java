@@ -8,7 +8,7 @@ import static dev.nightjar.wire.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.member.StartupException;
+import dev.nightjar.server.StartupException;
 import java.io.IOException;
 import java.net.Socket;
 import java.net.URI;

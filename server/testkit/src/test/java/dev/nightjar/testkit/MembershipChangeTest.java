@@ -7,8 +7,8 @@ package dev.nightjar.testkit;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.member.StartupException;
 import dev.nightjar.proto.etcdserverpb.Member;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.wire.testing.Polling;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -10,12 +10,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.member.StartupException;
 import dev.nightjar.proto.etcdserverpb.AlarmMember;
 import dev.nightjar.proto.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.proto.etcdserverpb.WatchGrpc;
 import dev.nightjar.proto.etcdserverpb.WatchRequest;
 import dev.nightjar.proto.etcdserverpb.WatchResponse;
+import dev.nightjar.server.StartupException;
 import io.grpc.CallOptions;
 import io.grpc.ClientInterceptors;
 import io.grpc.ManagedChannel;

@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import dev.nightjar.member.StartupException;
+import dev.nightjar.server.StartupException;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ExecutorService;

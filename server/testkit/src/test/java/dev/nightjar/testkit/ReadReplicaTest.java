@@ -9,7 +9,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.member.StartupException;
 import dev.nightjar.proto.etcdserverpb.AuthDisableRequest;
 import dev.nightjar.proto.etcdserverpb.AuthEnableRequest;
 import dev.nightjar.proto.etcdserverpb.AuthGrpc;
@@ -26,6 +25,7 @@ import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import dev.nightjar.proto.health.HealthCheckResponse;
 import dev.nightjar.proto.v3lockpb.LockGrpc;
 import dev.nightjar.proto.v3lockpb.LockRequest;
+import dev.nightjar.server.StartupException;
 import io.grpc.CallOptions;
 import io.grpc.Metadata;
 import io.grpc.stub.ClientCalls;

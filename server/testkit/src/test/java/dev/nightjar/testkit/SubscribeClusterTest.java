@@ -8,11 +8,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.member.StartupException;
 import dev.nightjar.proto.v1.KeyValue;
 import dev.nightjar.proto.v1.SubscribeRequest;
 import dev.nightjar.proto.v1.SubscribeResponse;
 import dev.nightjar.proto.v1.SubscriptionGrpc;
+import dev.nightjar.server.StartupException;
 import io.grpc.Channel;
 import io.grpc.ClientInterceptors;
 import io.grpc.ManagedChannel;

@@ -6,7 +6,6 @@ package dev.nightjar.testkit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.member.StartupException;
 import dev.nightjar.peer.PeerChannel;
 import dev.nightjar.peer.PeerProtocol;
 import dev.nightjar.proto.etcdserverpb.AuthGrpc;
@@ -14,6 +13,7 @@ import dev.nightjar.proto.etcdserverpb.AuthRoleAddRequest;
 import dev.nightjar.proto.etcdserverpb.LeaseGrantRequest;
 import dev.nightjar.proto.etcdserverpb.LeaseGrpc;
 import dev.nightjar.proto.etcdserverpb.ResponseHeader;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.ClusterSettings.MemberPorts;
 import java.io.IOException;
 import java.net.Socket;

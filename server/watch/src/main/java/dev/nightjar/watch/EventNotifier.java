@@ -5,8 +5,8 @@
 package dev.nightjar.watch;
 
 import dev.nightjar.base.Throttle;
-import dev.nightjar.mvcc.Change;
-import dev.nightjar.mvcc.ChangeHistory;
+import dev.nightjar.mvcc.changes.Change;
+import dev.nightjar.mvcc.changes.ChangeHistory;
 import dev.nightjar.watch.match.MatchCollector;
 import dev.nightjar.watch.match.Matches;
 import dev.nightjar.watch.match.WatchedRange;

@@ -5,7 +5,7 @@
 package dev.nightjar.watch;
 
 import dev.nightjar.fs.DiskReads;
-import dev.nightjar.mvcc.Change;
+import dev.nightjar.mvcc.changes.Change;
 import dev.nightjar.watch.catchup.ChunkedRevision;
 import dev.nightjar.watch.match.Matches;
 import dev.nightjar.watch.model.EventBatch;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.watch;
 
-import dev.nightjar.mvcc.Retention;
+import dev.nightjar.mvcc.read.Retention;
 import dev.nightjar.watch.catchup.ChunkedRevision;
 import dev.nightjar.watch.match.OpenHashTable;
 import dev.nightjar.watch.model.WatchLimits;

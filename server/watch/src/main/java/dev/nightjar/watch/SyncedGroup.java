@@ -4,7 +4,7 @@
  */
 package dev.nightjar.watch;
 
-import dev.nightjar.mvcc.Change;
+import dev.nightjar.mvcc.changes.Change;
 import dev.nightjar.watch.match.MatchCollector;
 import dev.nightjar.watch.match.RangeIndex;
 import dev.nightjar.watch.match.WatchedRange;

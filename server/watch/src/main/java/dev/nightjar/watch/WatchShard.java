@@ -4,8 +4,8 @@
  */
 package dev.nightjar.watch;
 
-import dev.nightjar.mvcc.ChangeHistory;
-import dev.nightjar.mvcc.Retention;
+import dev.nightjar.mvcc.changes.ChangeHistory;
+import dev.nightjar.mvcc.read.Retention;
 import dev.nightjar.watch.model.WatchLimits;
 import dev.nightjar.watch.source.WatchHistory;
 import dev.nightjar.watch.stats.WatchStats;

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * responses.
  *
  * <p>The sink encodes each response immediately and retains no arguments, except changes that it has
- * {@linkplain dev.nightjar.mvcc.Change#load loaded}. During a call it may invoke {@link WatchStream#close()},
+ * {@linkplain dev.nightjar.mvcc.changes.Change#load loaded}. During a call it may invoke {@link WatchStream#close()},
  * {@link WatchStream#onWritable()} and {@link WatchStream#findWatchers} on its own stream, but nothing else in the engine.
  */
 public interface WatchSink {

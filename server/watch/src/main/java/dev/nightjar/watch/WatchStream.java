@@ -4,8 +4,8 @@
  */
 package dev.nightjar.watch;
 
-import dev.nightjar.mvcc.Retention;
 import dev.nightjar.mvcc.range.KeySelector;
+import dev.nightjar.mvcc.read.Retention;
 import dev.nightjar.watch.model.WatchCreate;
 import dev.nightjar.watch.model.WatcherState;
 import dev.nightjar.watch.source.WatchHistory;

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.watch;
 
-import dev.nightjar.mvcc.Change;
-import dev.nightjar.mvcc.ChangeSource;
+import dev.nightjar.mvcc.changes.Change;
+import dev.nightjar.mvcc.changes.ChangeSource;
 import dev.nightjar.watch.model.WatchLimits;
 import dev.nightjar.watch.source.EventHistory;
 import dev.nightjar.watch.source.WatchHistory;

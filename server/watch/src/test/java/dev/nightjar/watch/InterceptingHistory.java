@@ -4,7 +4,7 @@
  */
 package dev.nightjar.watch;
 
-import dev.nightjar.mvcc.ChangeHistory;
+import dev.nightjar.mvcc.changes.ChangeHistory;
 import dev.nightjar.watch.source.EventHistory;
 
 /** An in-memory history that can run an action, such as a burst of writes, in the middle of a read. */

@@ -6,9 +6,9 @@ package dev.nightjar.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.mvcc.Change;
-import dev.nightjar.mvcc.Retention;
-import dev.nightjar.mvcc.RevisionChanges;
+import dev.nightjar.mvcc.changes.Change;
+import dev.nightjar.mvcc.changes.RevisionChanges;
+import dev.nightjar.mvcc.read.Retention;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -8,9 +8,9 @@ import static dev.nightjar.mvcc.range.KeyText.bytes;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.fs.DiskReads;
-import dev.nightjar.mvcc.Change;
-import dev.nightjar.mvcc.ChangeSource;
-import dev.nightjar.mvcc.RevisionChanges;
+import dev.nightjar.mvcc.changes.Change;
+import dev.nightjar.mvcc.changes.ChangeSource;
+import dev.nightjar.mvcc.changes.RevisionChanges;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;

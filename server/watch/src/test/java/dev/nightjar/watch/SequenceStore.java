@@ -4,9 +4,9 @@
  */
 package dev.nightjar.watch;
 
-import dev.nightjar.mvcc.Change;
-import dev.nightjar.mvcc.ChangeSource;
-import dev.nightjar.mvcc.RevisionChanges;
+import dev.nightjar.mvcc.changes.Change;
+import dev.nightjar.mvcc.changes.ChangeSource;
+import dev.nightjar.mvcc.changes.RevisionChanges;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;

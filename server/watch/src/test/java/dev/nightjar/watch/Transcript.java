@@ -4,7 +4,7 @@
  */
 package dev.nightjar.watch;
 
-import dev.nightjar.mvcc.Change;
+import dev.nightjar.mvcc.changes.Change;
 import dev.nightjar.watch.model.EventBatch;
 import java.util.ArrayList;
 import java.util.List;

@@ -6,7 +6,7 @@ package dev.nightjar.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.mvcc.Change;
+import dev.nightjar.mvcc.changes.Change;
 import dev.nightjar.watch.source.EventHistory;
 import org.junit.jupiter.api.Test;
 

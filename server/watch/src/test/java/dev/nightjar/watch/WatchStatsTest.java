@@ -7,7 +7,7 @@ package dev.nightjar.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.mvcc.Change;
+import dev.nightjar.mvcc.changes.Change;
 import dev.nightjar.mvcc.range.KeyRange;
 import dev.nightjar.mvcc.range.KeyText;
 import dev.nightjar.watch.model.WatchCreate;

@@ -4,6 +4,8 @@
  */
 package dev.nightjar.backup.objectstore;
 
+import dev.nightjar.config.ArchiveUrl;
+import dev.nightjar.config.S3Location;
 import java.io.IOException;
 import java.io.InputStream;
 import java.time.Duration;

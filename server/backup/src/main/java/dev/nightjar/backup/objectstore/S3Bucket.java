@@ -4,6 +4,7 @@
  */
 package dev.nightjar.backup.objectstore;
 
+import dev.nightjar.config.S3Location;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;

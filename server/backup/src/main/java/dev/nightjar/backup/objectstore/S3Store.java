@@ -4,6 +4,7 @@
  */
 package dev.nightjar.backup.objectstore;
 
+import dev.nightjar.config.S3Location;
 import java.io.ByteArrayInputStream;
 import java.io.EOFException;
 import java.io.IOException;
@@ -86,7 +87,7 @@ final class S3Store implements ObjectStore {
         }
     }
 
-    /** @param retryTime see {@link ArchiveUrl#open(Duration)} */
+    /** @param retryTime see {@code ArchiveUrl.open} */
     S3Store(S3Location location, Duration retryTime) {
         this.location = location;
         this.retryTime = retryTime;

@@ -7,6 +7,7 @@ package dev.nightjar.backup.objectstore;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.config.S3Location;
 import java.io.IOException;
 import java.net.URI;
 import java.util.Map;

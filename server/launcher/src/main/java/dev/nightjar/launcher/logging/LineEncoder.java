@@ -12,7 +12,7 @@ import ch.qos.logback.core.encoder.EncoderBase;
 import dev.nightjar.base.GoDuration;
 import dev.nightjar.config.LogLevel;
 import dev.nightjar.config.ServerConfig.LogFormat;
-import dev.nightjar.node.logging.JsonValues;
+import dev.nightjar.services.logging.JsonValues;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;

@@ -154,9 +154,9 @@ public final class Logging {
         context.getLogger("sun.net.www").setLevel(Level.OFF);
         if (formatOf(config) == ServerConfig.LogFormat.TERMINAL && config.level() == LogLevel.INFO) {
             // The routine messages of these loggers add nothing to the startup summary.
-            context.getLogger("dev.nightjar.node.datadir.NodeFiles").setLevel(Level.WARN);
+            context.getLogger("dev.nightjar.bootstrap.datadir.NodeFiles").setLevel(Level.WARN);
             context.getLogger("dev.nightjar.services.admin.HealthService").setLevel(Level.WARN);
-            context.getLogger("dev.nightjar.node.integrity.Scrubber").setLevel(Level.WARN);
+            context.getLogger("dev.nightjar.replication.integrity.Scrubber").setLevel(Level.WARN);
         }
         for (String output : config.outputs()) {
             root.addAppender(appender(context, config, output));

@@ -20,7 +20,7 @@ class ClusterNoiseFilterTest {
     @CsvSource(delimiter = '|', textBlock = """
     STARTING | dev.nightjar.peer.A | prober detected unhealthy status | Connection refused | DENY
     STARTING | dev.nightjar.peer.A | prober detected unhealthy status | bad certificate    | NEUTRAL
-    STARTING | dev.nightjar.node.A | rejected unknown peer            | ''                 | DENY
+    STARTING | dev.nightjar.server.A | rejected unknown peer            | ''                 | DENY
     STARTING | com.alipay.sofa.jraft.A    | PreVote failed                   | ''                 | DENY
     STARTING | dev.nightjar.state.A        | truncated a torn write           | ''                 | NEUTRAL
     RUNNING  | dev.nightjar.peer.A | prober detected unhealthy status | Connection refused | NEUTRAL

@@ -265,7 +265,7 @@ class LoggingTest {
                 new ServerConfig.Log(
                         level, format, List.of(directory.resolve("log").toString()), null));
         context.start();
-        return context.getLogger("dev.nightjar.node.Node");
+        return context.getLogger("dev.nightjar.replication.Node");
     }
 
     private List<String> lines() throws IOException {

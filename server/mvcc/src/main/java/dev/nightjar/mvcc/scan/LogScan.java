@@ -6,8 +6,8 @@ package dev.nightjar.mvcc.scan;
 
 import com.google.protobuf.UnsafeByteOperations;
 import dev.nightjar.mvcc.ChangeScan;
-import dev.nightjar.mvcc.KvView;
 import dev.nightjar.mvcc.StoreReader;
+import dev.nightjar.mvcc.read.KvView;
 import dev.nightjar.mvcc.stamp.Stamp;
 import dev.nightjar.mvcc.storage.RecordType;
 import dev.nightjar.mvcc.storage.StoredRecord;

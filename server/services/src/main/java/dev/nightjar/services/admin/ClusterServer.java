@@ -5,14 +5,12 @@
 package dev.nightjar.services.admin;
 
 import com.google.protobuf.Message;
+import dev.nightjar.bootstrap.MemberIds;
 import dev.nightjar.config.ConfigException;
-import dev.nightjar.config.MemberIds;
 import dev.nightjar.config.ServerConfig;
 import dev.nightjar.config.ServerUrl;
 import dev.nightjar.config.Version;
 import dev.nightjar.consensus.MemberId;
-import dev.nightjar.node.ClusterAdmin;
-import dev.nightjar.node.RaftStatus;
 import dev.nightjar.proto.etcdserverpb.ClusterGrpc;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.proto.etcdserverpb.MemberAddRequest;
@@ -33,6 +31,8 @@ import dev.nightjar.proto.v1.DescribeClusterResponse;
 import dev.nightjar.proto.v1.DescribeVersionResponse;
 import dev.nightjar.proto.v1.MemberInfo;
 import dev.nightjar.proto.v1.MemberStatus;
+import dev.nightjar.replication.ClusterAdmin;
+import dev.nightjar.replication.RaftStatus;
 import dev.nightjar.services.AccessPolicy;
 import dev.nightjar.services.Authorization;
 import dev.nightjar.services.HeaderWriter;

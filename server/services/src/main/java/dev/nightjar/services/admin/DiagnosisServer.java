@@ -4,9 +4,9 @@
  */
 package dev.nightjar.services.admin;
 
-import dev.nightjar.node.Diagnosis;
 import dev.nightjar.proto.v1.AdminGrpc;
 import dev.nightjar.proto.v1.DescribeHealthResponse;
+import dev.nightjar.replication.Diagnosis;
 import dev.nightjar.services.AccessPolicy;
 import dev.nightjar.services.MethodRegistry;
 

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.services.admin;
 
-import dev.nightjar.mvcc.KvHash;
+import dev.nightjar.mvcc.hash.KvHash;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;

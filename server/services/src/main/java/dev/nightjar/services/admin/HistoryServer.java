@@ -6,11 +6,11 @@ package dev.nightjar.services.admin;
 
 import dev.nightjar.mvcc.range.KeyRange;
 import dev.nightjar.mvcc.scan.LogScan;
-import dev.nightjar.node.ReadPath;
 import dev.nightjar.proto.v1.FindRevisionRequest;
 import dev.nightjar.proto.v1.FindRevisionResponse;
 import dev.nightjar.proto.v1.HistoryGrpc;
 import dev.nightjar.proto.v1.LogRequest;
+import dev.nightjar.replication.ReadPath;
 import dev.nightjar.services.AccessPolicy;
 import dev.nightjar.services.Authorization;
 import dev.nightjar.services.MethodRegistry;

@@ -5,8 +5,8 @@
 package dev.nightjar.services.admin;
 
 import com.google.protobuf.Message;
-import dev.nightjar.node.standby.StandbyRouter;
 import dev.nightjar.proto.v1.AdminGrpc;
+import dev.nightjar.replication.standby.StandbyRouter;
 import dev.nightjar.services.AccessPolicy;
 import dev.nightjar.services.MethodRegistry;
 import dev.nightjar.services.UnaryCall;

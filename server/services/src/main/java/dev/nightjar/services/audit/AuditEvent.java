@@ -4,7 +4,7 @@
  */
 package dev.nightjar.services.audit;
 
-import dev.nightjar.node.logging.JsonValues;
+import dev.nightjar.services.logging.JsonValues;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.ZoneOffset;

@@ -5,9 +5,9 @@
 package dev.nightjar.services.audit;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-import dev.nightjar.node.AutomaticActionObserver;
 import dev.nightjar.proto.etcdserverpb.AlarmRequest;
 import dev.nightjar.proto.etcdserverpb.CompactionRequest;
+import dev.nightjar.replication.AutomaticActionObserver;
 import dev.nightjar.state.ApiError;
 import dev.nightjar.state.ProtoParser;
 import dev.nightjar.state.apply.AuthChange;

@@ -5,7 +5,6 @@
 package dev.nightjar.services.auth;
 
 import com.google.protobuf.Message;
-import dev.nightjar.node.ReadPath;
 import dev.nightjar.proto.etcdserverpb.AuthEnableResponse;
 import dev.nightjar.proto.etcdserverpb.AuthGrpc;
 import dev.nightjar.proto.etcdserverpb.AuthRoleGetRequest;
@@ -20,6 +19,7 @@ import dev.nightjar.proto.etcdserverpb.AuthUserListResponse;
 import dev.nightjar.proto.etcdserverpb.AuthenticateRequest;
 import dev.nightjar.proto.etcdserverpb.AuthenticateResponse;
 import dev.nightjar.proto.etcdserverpb.ResponseHeader;
+import dev.nightjar.replication.ReadPath;
 import dev.nightjar.services.AccessPolicy;
 import dev.nightjar.services.FairExecutor;
 import dev.nightjar.services.HeaderWriter;

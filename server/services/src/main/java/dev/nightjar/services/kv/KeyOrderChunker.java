@@ -4,10 +4,10 @@
  */
 package dev.nightjar.services.kv;
 
-import dev.nightjar.mvcc.RangeCursor;
-import dev.nightjar.mvcc.RangeQuery;
-import dev.nightjar.mvcc.Retention;
 import dev.nightjar.mvcc.StoreReader;
+import dev.nightjar.mvcc.read.RangeCursor;
+import dev.nightjar.mvcc.read.RangeQuery;
+import dev.nightjar.mvcc.read.Retention;
 import dev.nightjar.wire.RawCall;
 import java.util.Arrays;
 

@@ -5,14 +5,14 @@
 package dev.nightjar.services.kv;
 
 import dev.nightjar.mvcc.FolderScan;
-import dev.nightjar.mvcc.FutureRevisionException;
-import dev.nightjar.mvcc.RevisionCompactedException;
 import dev.nightjar.mvcc.range.KeyRange;
-import dev.nightjar.node.RaftStatus;
-import dev.nightjar.node.ReadPath;
+import dev.nightjar.mvcc.read.FutureRevisionException;
+import dev.nightjar.mvcc.read.RevisionCompactedException;
 import dev.nightjar.proto.v1.KeysGrpc;
 import dev.nightjar.proto.v1.ListKeysRequest;
 import dev.nightjar.proto.v1.ListKeysResponse;
+import dev.nightjar.replication.RaftStatus;
+import dev.nightjar.replication.ReadPath;
 import dev.nightjar.services.AccessPolicy;
 import dev.nightjar.services.Authorization;
 import dev.nightjar.services.MethodRegistry;

@@ -4,10 +4,10 @@
  */
 package dev.nightjar.services.kv;
 
-import dev.nightjar.mvcc.ChunkedRead;
-import dev.nightjar.mvcc.KvView;
-import dev.nightjar.mvcc.RangeCursor;
-import dev.nightjar.mvcc.RangeResult;
+import dev.nightjar.mvcc.read.ChunkedRead;
+import dev.nightjar.mvcc.read.KvView;
+import dev.nightjar.mvcc.read.RangeCursor;
+import dev.nightjar.mvcc.read.RangeResult;
 import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import dev.nightjar.services.ChunkedResponse.Envelope;
 import dev.nightjar.services.HeaderWriter;

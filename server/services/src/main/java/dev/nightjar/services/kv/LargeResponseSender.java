@@ -4,9 +4,9 @@
  */
 package dev.nightjar.services.kv;
 
-import dev.nightjar.mvcc.ChunkedRead;
-import dev.nightjar.mvcc.RangeCursor.ReadTooLargeException;
-import dev.nightjar.mvcc.ResponseBudget;
+import dev.nightjar.mvcc.read.ChunkedRead;
+import dev.nightjar.mvcc.read.RangeCursor.ReadTooLargeException;
+import dev.nightjar.mvcc.read.ResponseBudget;
 import dev.nightjar.services.CallTasks;
 import dev.nightjar.services.ChunkSender;
 import dev.nightjar.services.ChunkedResponse;

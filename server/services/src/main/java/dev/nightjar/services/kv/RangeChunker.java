@@ -4,10 +4,10 @@
  */
 package dev.nightjar.services.kv;
 
-import dev.nightjar.mvcc.FutureRevisionException;
-import dev.nightjar.mvcc.RangeCursor.ReadTooLargeException;
-import dev.nightjar.mvcc.Retention;
-import dev.nightjar.mvcc.RevisionCompactedException;
+import dev.nightjar.mvcc.read.FutureRevisionException;
+import dev.nightjar.mvcc.read.RangeCursor.ReadTooLargeException;
+import dev.nightjar.mvcc.read.Retention;
+import dev.nightjar.mvcc.read.RevisionCompactedException;
 import dev.nightjar.wire.RawCall;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;

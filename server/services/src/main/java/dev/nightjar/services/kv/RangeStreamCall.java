@@ -4,15 +4,15 @@
  */
 package dev.nightjar.services.kv;
 
-import dev.nightjar.mvcc.FutureRevisionException;
-import dev.nightjar.mvcc.RangeCursor.ReadTooLargeException;
-import dev.nightjar.mvcc.RangeQuery;
 import dev.nightjar.mvcc.ReadEstimate;
-import dev.nightjar.mvcc.Retention;
-import dev.nightjar.mvcc.RevisionCompactedException;
-import dev.nightjar.node.ReadPath;
-import dev.nightjar.node.admission.RetentionLimiter.Registration;
+import dev.nightjar.mvcc.read.FutureRevisionException;
+import dev.nightjar.mvcc.read.RangeCursor.ReadTooLargeException;
+import dev.nightjar.mvcc.read.RangeQuery;
+import dev.nightjar.mvcc.read.Retention;
+import dev.nightjar.mvcc.read.RevisionCompactedException;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
+import dev.nightjar.replication.ReadPath;
+import dev.nightjar.replication.admission.RetentionLimiter.Registration;
 import dev.nightjar.services.Authorization;
 import dev.nightjar.services.ChunkSender;
 import dev.nightjar.services.ChunkedResponse;

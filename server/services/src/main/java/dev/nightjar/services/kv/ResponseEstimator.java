@@ -5,7 +5,7 @@
 package dev.nightjar.services.kv;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.mvcc.RangeQuery;
+import dev.nightjar.mvcc.read.RangeQuery;
 import dev.nightjar.proto.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.RequestOp;

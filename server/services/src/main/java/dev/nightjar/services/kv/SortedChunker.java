@@ -4,11 +4,11 @@
  */
 package dev.nightjar.services.kv;
 
-import dev.nightjar.mvcc.RangeCursor;
-import dev.nightjar.mvcc.RangeQuery;
-import dev.nightjar.mvcc.ResponseBudget;
-import dev.nightjar.mvcc.Retention;
 import dev.nightjar.mvcc.StoreReader;
+import dev.nightjar.mvcc.read.RangeCursor;
+import dev.nightjar.mvcc.read.RangeQuery;
+import dev.nightjar.mvcc.read.ResponseBudget;
+import dev.nightjar.mvcc.read.Retention;
 import dev.nightjar.wire.RawCall;
 import org.jspecify.annotations.Nullable;
 

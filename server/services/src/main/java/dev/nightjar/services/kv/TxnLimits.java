@@ -5,8 +5,8 @@
 package dev.nightjar.services.kv;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.mvcc.RangeQuery;
 import dev.nightjar.mvcc.ReadEstimate;
+import dev.nightjar.mvcc.read.RangeQuery;
 import dev.nightjar.proto.etcdserverpb.Compare;
 import dev.nightjar.proto.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.proto.etcdserverpb.PutRequest;

@@ -5,10 +5,8 @@
 package dev.nightjar.services.lease;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.mvcc.Change;
-import dev.nightjar.mvcc.RangeQuery;
-import dev.nightjar.node.ReadPath;
-import dev.nightjar.node.WatchShards;
+import dev.nightjar.mvcc.changes.Change;
+import dev.nightjar.mvcc.read.RangeQuery;
 import dev.nightjar.proto.etcdserverpb.ResponseHeader;
 import dev.nightjar.proto.etcdserverpb.TxnRequest;
 import dev.nightjar.proto.mvccpb.KeyValue;
@@ -22,6 +20,8 @@ import dev.nightjar.proto.v3electionpb.ProclaimRequest;
 import dev.nightjar.proto.v3electionpb.ProclaimResponse;
 import dev.nightjar.proto.v3electionpb.ResignRequest;
 import dev.nightjar.proto.v3electionpb.ResignResponse;
+import dev.nightjar.replication.ReadPath;
+import dev.nightjar.replication.WatchShards;
 import dev.nightjar.services.AccessPolicy;
 import dev.nightjar.services.Authorization;
 import dev.nightjar.services.CallTasks;

@@ -5,10 +5,10 @@
 package dev.nightjar.services.lease;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-import dev.nightjar.node.RaftStatus;
-import dev.nightjar.node.ReadPath;
-import dev.nightjar.node.proposal.LeaseBatcher;
 import dev.nightjar.proto.etcdserverpb.LeaseKeepAliveRequest;
+import dev.nightjar.replication.RaftStatus;
+import dev.nightjar.replication.ReadPath;
+import dev.nightjar.replication.proposal.LeaseBatcher;
 import dev.nightjar.services.Authorization;
 import dev.nightjar.services.HeaderWriter;
 import dev.nightjar.services.ProtoEncoding;

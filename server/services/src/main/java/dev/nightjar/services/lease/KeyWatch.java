@@ -4,9 +4,9 @@
  */
 package dev.nightjar.services.lease;
 
-import dev.nightjar.mvcc.Change;
-import dev.nightjar.mvcc.RangeQuery;
-import dev.nightjar.node.WatchShards;
+import dev.nightjar.mvcc.changes.Change;
+import dev.nightjar.mvcc.read.RangeQuery;
+import dev.nightjar.replication.WatchShards;
 import dev.nightjar.watch.WatchSink;
 import dev.nightjar.watch.WatchStream;
 import dev.nightjar.watch.WatcherMemory;

@@ -5,8 +5,8 @@
 package dev.nightjar.services.lease;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.mvcc.RangeQuery;
 import dev.nightjar.mvcc.StoreReader;
+import dev.nightjar.mvcc.read.RangeQuery;
 import dev.nightjar.proto.etcdserverpb.ResponseHeader;
 import dev.nightjar.proto.v3lockpb.LockGrpc;
 import dev.nightjar.proto.v3lockpb.LockRequest;

@@ -4,11 +4,11 @@
  */
 package dev.nightjar.services.subscribe;
 
-import dev.nightjar.mvcc.Change;
-import dev.nightjar.mvcc.ChangeHistory;
-import dev.nightjar.mvcc.Retention;
 import dev.nightjar.mvcc.StoreReader;
-import dev.nightjar.node.WatchShards;
+import dev.nightjar.mvcc.changes.Change;
+import dev.nightjar.mvcc.changes.ChangeHistory;
+import dev.nightjar.mvcc.read.Retention;
+import dev.nightjar.replication.WatchShards;
 import dev.nightjar.services.watch.WatchServer;
 import dev.nightjar.watch.WatchShard;
 import dev.nightjar.watch.WatchSink;

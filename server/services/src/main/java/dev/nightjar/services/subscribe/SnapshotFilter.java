@@ -4,9 +4,9 @@
  */
 package dev.nightjar.services.subscribe;
 
-import dev.nightjar.mvcc.KvView;
 import dev.nightjar.mvcc.index.IndexScan;
 import dev.nightjar.mvcc.range.KeySelector;
+import dev.nightjar.mvcc.read.KvView;
 import org.jspecify.annotations.Nullable;
 
 /**

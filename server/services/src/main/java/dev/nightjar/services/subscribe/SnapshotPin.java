@@ -5,7 +5,7 @@
 package dev.nightjar.services.subscribe;
 
 import dev.nightjar.mvcc.ReadView;
-import dev.nightjar.node.admission.RetentionLimiter.Registration;
+import dev.nightjar.replication.admission.RetentionLimiter.Registration;
 import dev.nightjar.services.Authorization;
 import dev.nightjar.services.ChunkedResponse.MinReadRate;
 import dev.nightjar.wire.RawCall;

@@ -5,11 +5,11 @@
 package dev.nightjar.services.subscribe;
 
 import dev.nightjar.fs.DiskReads;
-import dev.nightjar.mvcc.KvView;
-import dev.nightjar.mvcc.RangeQuery;
 import dev.nightjar.mvcc.ReadView;
 import dev.nightjar.mvcc.range.KeyRange;
 import dev.nightjar.mvcc.range.KeySelector;
+import dev.nightjar.mvcc.read.KvView;
+import dev.nightjar.mvcc.read.RangeQuery;
 import dev.nightjar.services.ChunkSender;
 import dev.nightjar.services.ProtoEncoding;
 import dev.nightjar.wire.CallConnection;

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.services.subscribe;
 
-import dev.nightjar.node.ReadPath;
-import dev.nightjar.node.WatchShards;
+import dev.nightjar.replication.ReadPath;
+import dev.nightjar.replication.WatchShards;
 import dev.nightjar.services.ChunkSender;
 import dev.nightjar.services.ChunkedResponse.MinReadRate;
 import dev.nightjar.services.RequestObserver;

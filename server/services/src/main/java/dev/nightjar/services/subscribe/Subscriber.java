@@ -5,9 +5,9 @@
 package dev.nightjar.services.subscribe;
 
 import dev.nightjar.mvcc.ReadView;
-import dev.nightjar.node.ReadPath;
-import dev.nightjar.node.admission.RetentionLimiter.Registration;
 import dev.nightjar.proto.v1.Reset;
+import dev.nightjar.replication.ReadPath;
+import dev.nightjar.replication.admission.RetentionLimiter.Registration;
 import dev.nightjar.services.Authorization;
 import dev.nightjar.services.ChunkSender;
 import dev.nightjar.services.Statuses;

@@ -4,9 +4,9 @@
  */
 package dev.nightjar.services.subscribe;
 
-import dev.nightjar.node.ReadPath;
-import dev.nightjar.node.WatchShards;
 import dev.nightjar.proto.v1.SubscriptionGrpc;
+import dev.nightjar.replication.ReadPath;
+import dev.nightjar.replication.WatchShards;
 import dev.nightjar.services.AccessPolicy;
 import dev.nightjar.services.Authorization;
 import dev.nightjar.services.ChunkSender;

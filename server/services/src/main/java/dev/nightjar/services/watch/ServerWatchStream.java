@@ -6,9 +6,9 @@ package dev.nightjar.services.watch;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.base.Supervisor;
-import dev.nightjar.node.admission.RetentionLimiter.Registration;
 import dev.nightjar.proto.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.proto.etcdserverpb.WatchRequest;
+import dev.nightjar.replication.admission.RetentionLimiter.Registration;
 import dev.nightjar.services.Authorization;
 import dev.nightjar.services.Authorization.Permit;
 import dev.nightjar.services.ProtoEncoding;

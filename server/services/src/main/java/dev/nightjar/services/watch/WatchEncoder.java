@@ -4,7 +4,7 @@
  */
 package dev.nightjar.services.watch;
 
-import dev.nightjar.mvcc.Change;
+import dev.nightjar.mvcc.changes.Change;
 import dev.nightjar.services.HeaderWriter;
 import dev.nightjar.services.ProtoEncoding;
 import dev.nightjar.watch.model.EventBatch;

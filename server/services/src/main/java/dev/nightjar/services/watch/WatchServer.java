@@ -4,8 +4,8 @@
  */
 package dev.nightjar.services.watch;
 
-import dev.nightjar.node.WatchShards;
 import dev.nightjar.proto.etcdserverpb.WatchGrpc;
+import dev.nightjar.replication.WatchShards;
 import dev.nightjar.services.Authorization;
 import dev.nightjar.services.HeaderWriter;
 import dev.nightjar.services.MethodRegistry;

@@ -7,7 +7,7 @@ package dev.nightjar.services.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.mvcc.KvHash;
+import dev.nightjar.mvcc.hash.KvHash;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CancellationException;

@@ -8,11 +8,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.mvcc.MvccStore;
-import dev.nightjar.node.testing.TestStore;
 import dev.nightjar.proto.authpb.UserAddOptions;
 import dev.nightjar.proto.etcdserverpb.AuthUserAddRequest;
 import dev.nightjar.proto.etcdserverpb.AuthUserChangePasswordRequest;
 import dev.nightjar.proto.etcdserverpb.AuthenticateRequest;
+import dev.nightjar.replication.testing.TestStore;
 import dev.nightjar.state.ApiError;
 import dev.nightjar.state.auth.AuthStore;
 import dev.nightjar.state.auth.LoginListener;

@@ -7,11 +7,11 @@ package dev.nightjar.services.kv;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.mvcc.MvccStore;
-import dev.nightjar.mvcc.RangeCursor;
-import dev.nightjar.mvcc.RangeQuery;
-import dev.nightjar.mvcc.ResponseBudget;
-import dev.nightjar.node.testing.TestStore;
+import dev.nightjar.mvcc.read.RangeCursor;
+import dev.nightjar.mvcc.read.RangeQuery;
+import dev.nightjar.mvcc.read.ResponseBudget;
 import dev.nightjar.proto.etcdserverpb.RangeResponse;
+import dev.nightjar.replication.testing.TestStore;
 import dev.nightjar.services.ChunkSender;
 import dev.nightjar.services.ChunkedResponse;
 import dev.nightjar.services.FakeCall;

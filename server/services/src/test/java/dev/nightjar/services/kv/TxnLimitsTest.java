@@ -8,16 +8,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.mvcc.MvccStore;
-import dev.nightjar.mvcc.RangeQuery;
 import dev.nightjar.mvcc.ReadEstimate;
 import dev.nightjar.mvcc.WriteTxn;
-import dev.nightjar.node.testing.TestStore;
+import dev.nightjar.mvcc.read.RangeQuery;
 import dev.nightjar.proto.etcdserverpb.Compare;
 import dev.nightjar.proto.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.proto.etcdserverpb.PutRequest;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.RequestOp;
 import dev.nightjar.proto.etcdserverpb.TxnRequest;
+import dev.nightjar.replication.testing.TestStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

@@ -7,7 +7,7 @@ package dev.nightjar.services.subscribe;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.mvcc.Change;
+import dev.nightjar.mvcc.changes.Change;
 import dev.nightjar.proto.v1.KeyValue;
 import dev.nightjar.watch.model.EventBatch;
 import org.junit.jupiter.api.Test;

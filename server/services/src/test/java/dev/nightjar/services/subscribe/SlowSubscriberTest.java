@@ -10,13 +10,13 @@ import static dev.nightjar.services.subscribe.TestSubscription.entries;
 import static dev.nightjar.services.subscribe.TestSubscription.events;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.mvcc.Retention;
-import dev.nightjar.node.admission.RetentionLimiter;
+import dev.nightjar.mvcc.read.Retention;
 import dev.nightjar.proto.etcdserverpb.WatchGrpc;
 import dev.nightjar.proto.etcdserverpb.WatchRequest;
 import dev.nightjar.proto.etcdserverpb.WatchResponse;
 import dev.nightjar.proto.v1.Event;
 import dev.nightjar.proto.v1.SubscribeResponse;
+import dev.nightjar.replication.admission.RetentionLimiter;
 import dev.nightjar.services.ChunkedResponse.MinReadRate;
 import dev.nightjar.wire.inprocess.InProcessResponses;
 import dev.nightjar.wire.memory.CallAccount;

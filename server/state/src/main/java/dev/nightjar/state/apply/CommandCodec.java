@@ -5,6 +5,7 @@
 package dev.nightjar.state.apply;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.mvcc.MvccStore;
 import dev.nightjar.mvcc.stamp.Author;
 import dev.nightjar.mvcc.stamp.Stamp;
 import dev.nightjar.proto.etcdserverpb.AlarmRequest;
@@ -20,7 +21,6 @@ import dev.nightjar.state.ApiError;
 import dev.nightjar.state.ProtoParser;
 import dev.nightjar.state.apply.CommandCodec.Command;
 import dev.nightjar.state.auth.Caller;
-import dev.nightjar.state.snapshot.StoreRestore;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -277,7 +277,7 @@ public final class CommandCodec {
             }
             case REVISION_BUMP -> {
                 long revision = body.getLong(0);
-                yield requireValid(revision, revision > StoreRestore.MAX_REVISION ? ApiError.FUTURE_REVISION : null);
+                yield requireValid(revision, revision > MvccStore.MAX_REVISION ? ApiError.FUTURE_REVISION : null);
             }
             case CLUSTER_VERSION, LEASE_EXPIRE, LEASE_RENEW, LEASE_CLOCK ->
                 throw new IllegalArgumentException("only the leader proposes it");

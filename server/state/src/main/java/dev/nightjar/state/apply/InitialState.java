@@ -4,10 +4,10 @@
  */
 package dev.nightjar.state.apply;
 
-import dev.nightjar.mvcc.HistoryDigest;
-import dev.nightjar.mvcc.KvHash;
 import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.mvcc.StoreWriter;
+import dev.nightjar.mvcc.hash.HistoryDigest;
+import dev.nightjar.mvcc.hash.KvHash;
 import dev.nightjar.mvcc.rows.Row;
 import dev.nightjar.mvcc.rows.RowTypes;
 import dev.nightjar.mvcc.stamp.RevisionBump;

@@ -5,7 +5,7 @@
 package dev.nightjar.state.apply;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.mvcc.RangeQuery;
+import dev.nightjar.mvcc.read.RangeQuery;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 
 /** Converts API requests to store queries. */

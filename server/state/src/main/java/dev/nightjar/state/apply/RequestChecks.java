@@ -5,8 +5,8 @@
 package dev.nightjar.state.apply;
 
 import com.google.protobuf.Message;
-import dev.nightjar.mvcc.RangeQuery;
 import dev.nightjar.mvcc.ReadView.ChangedKeys;
+import dev.nightjar.mvcc.read.RangeQuery;
 import dev.nightjar.proto.etcdserverpb.AuthRoleAddRequest;
 import dev.nightjar.proto.etcdserverpb.AuthUserAddRequest;
 import dev.nightjar.proto.etcdserverpb.Compare;

@@ -5,10 +5,10 @@
 package dev.nightjar.state.apply;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.mvcc.KvView;
-import dev.nightjar.mvcc.RangeQuery;
-import dev.nightjar.mvcc.RangeResult;
 import dev.nightjar.mvcc.WriteTxn.KeyVersion;
+import dev.nightjar.mvcc.read.KvView;
+import dev.nightjar.mvcc.read.RangeQuery;
+import dev.nightjar.mvcc.read.RangeResult;
 import dev.nightjar.proto.etcdserverpb.Compare;
 import dev.nightjar.proto.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.proto.etcdserverpb.PutRequest;

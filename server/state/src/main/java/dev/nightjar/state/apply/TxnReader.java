@@ -4,13 +4,13 @@
  */
 package dev.nightjar.state.apply;
 
-import dev.nightjar.mvcc.KvView;
-import dev.nightjar.mvcc.RangeQuery;
-import dev.nightjar.mvcc.RangeResult;
 import dev.nightjar.mvcc.ReadView;
-import dev.nightjar.mvcc.ResponseBudget;
-import dev.nightjar.mvcc.RevisionCompactedException;
 import dev.nightjar.mvcc.StoreReader;
+import dev.nightjar.mvcc.read.KvView;
+import dev.nightjar.mvcc.read.RangeQuery;
+import dev.nightjar.mvcc.read.RangeResult;
+import dev.nightjar.mvcc.read.ResponseBudget;
+import dev.nightjar.mvcc.read.RevisionCompactedException;
 import dev.nightjar.proto.etcdserverpb.RequestOp;
 import dev.nightjar.proto.etcdserverpb.ResponseOp;
 import dev.nightjar.proto.etcdserverpb.TxnRequest;

@@ -6,13 +6,13 @@ package dev.nightjar.state.apply;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.nightjar.fs.DiskReads;
-import dev.nightjar.mvcc.KvView;
-import dev.nightjar.mvcc.RangeQuery;
-import dev.nightjar.mvcc.RangeResult;
 import dev.nightjar.mvcc.ReadView;
 import dev.nightjar.mvcc.ReadView.ChangedKeys;
-import dev.nightjar.mvcc.ResponseBudget.Reservation;
 import dev.nightjar.mvcc.WriteTxn.DeleteResult;
+import dev.nightjar.mvcc.read.KvView;
+import dev.nightjar.mvcc.read.RangeQuery;
+import dev.nightjar.mvcc.read.RangeResult;
+import dev.nightjar.mvcc.read.ResponseBudget.Reservation;
 import dev.nightjar.proto.etcdserverpb.DeleteRangeResponse;
 import dev.nightjar.proto.etcdserverpb.PutResponse;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;

@@ -15,7 +15,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-import dev.nightjar.mvcc.RangeQuery;
+import dev.nightjar.mvcc.read.RangeQuery;
 import dev.nightjar.proto.etcdserverpb.AlarmRequest;
 import dev.nightjar.proto.etcdserverpb.AlarmType;
 import dev.nightjar.proto.etcdserverpb.CompactionRequest;

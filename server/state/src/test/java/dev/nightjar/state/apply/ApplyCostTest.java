@@ -18,9 +18,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import com.sun.management.ThreadMXBean;
-import dev.nightjar.mvcc.ChunkedRead;
-import dev.nightjar.mvcc.RangeQuery;
-import dev.nightjar.mvcc.ResponseBudget;
+import dev.nightjar.mvcc.read.ChunkedRead;
+import dev.nightjar.mvcc.read.RangeQuery;
+import dev.nightjar.mvcc.read.ResponseBudget;
 import dev.nightjar.proto.etcdserverpb.Compare;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.RequestOp;

@@ -12,7 +12,7 @@ import static dev.nightjar.state.apply.Requests.range;
 import static dev.nightjar.state.apply.Requests.txn;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.mvcc.ResponseBudget;
+import dev.nightjar.mvcc.read.ResponseBudget;
 import dev.nightjar.proto.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.proto.etcdserverpb.RangeRequest.SortOrder;
 import dev.nightjar.proto.etcdserverpb.RangeRequest.SortTarget;

@@ -9,8 +9,8 @@ import static dev.nightjar.state.apply.Requests.nested;
 import static dev.nightjar.state.apply.Requests.put;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.mvcc.RangeQuery;
 import dev.nightjar.mvcc.WriteTxn;
+import dev.nightjar.mvcc.read.RangeQuery;
 import dev.nightjar.proto.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.proto.etcdserverpb.PutRequest;
 import dev.nightjar.proto.etcdserverpb.RequestOp;

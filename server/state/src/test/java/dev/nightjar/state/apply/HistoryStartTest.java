@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.fs.FileSystem;
-import dev.nightjar.mvcc.HistoryDigest;
+import dev.nightjar.mvcc.hash.HistoryDigest;
 import dev.nightjar.mvcc.rows.RowTypes;
 import dev.nightjar.mvcc.stamp.RevisionBump;
 import dev.nightjar.proto.etcdserverpb.PutRequest;

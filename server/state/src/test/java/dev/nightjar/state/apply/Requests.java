@@ -14,14 +14,14 @@ import dev.nightjar.proto.etcdserverpb.TxnRequest;
 import java.util.List;
 
 /** Request factories for tests. A range end of {@code \0} means no upper bound. */
-final class Requests {
+public final class Requests {
     private Requests() {}
 
-    static ByteString b(String text) {
+    public static ByteString b(String text) {
         return ByteString.copyFromUtf8(text);
     }
 
-    static PutRequest.Builder put(String key, String value) {
+    public static PutRequest.Builder put(String key, String value) {
         return PutRequest.newBuilder().setKey(b(key)).setValue(b(value));
     }
 

@@ -9,7 +9,7 @@ import static dev.nightjar.state.apply.Requests.put;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.MessageLite;
-import dev.nightjar.mvcc.ResponseBudget;
+import dev.nightjar.mvcc.read.ResponseBudget;
 import dev.nightjar.proto.etcdserverpb.PutRequest;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.RequestOp;

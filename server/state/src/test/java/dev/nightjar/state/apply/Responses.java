@@ -5,9 +5,9 @@
 package dev.nightjar.state.apply;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-import dev.nightjar.mvcc.ChunkedRead;
-import dev.nightjar.mvcc.RangeCursor;
-import dev.nightjar.mvcc.ResponseBudget;
+import dev.nightjar.mvcc.read.ChunkedRead;
+import dev.nightjar.mvcc.read.RangeCursor;
+import dev.nightjar.mvcc.read.ResponseBudget;
 import dev.nightjar.proto.etcdserverpb.TxnResponse;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;

@@ -7,8 +7,8 @@ package dev.nightjar.state.apply;
 import com.google.protobuf.MessageLite;
 import dev.nightjar.fs.FileSystem;
 import dev.nightjar.mvcc.MvccStore;
-import dev.nightjar.mvcc.ResponseBudget;
 import dev.nightjar.mvcc.StoreWriter;
+import dev.nightjar.mvcc.read.ResponseBudget;
 import dev.nightjar.mvcc.storage.engine.SegmentLog;
 import dev.nightjar.state.apply.Applier.ApplyObserver;
 import dev.nightjar.state.apply.CommandCodec.EntryOrigin;
@@ -33,19 +33,19 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** A state machine over a store in a directory, driven one command or batch at a time. */
-final class TestStateMachine implements AutoCloseable {
-    final MvccStore store;
-    final MemberRegistry members;
-    final AlarmRegistry alarms;
-    final Lessor lessor;
-    final Registries registries;
+public final class TestStateMachine implements AutoCloseable {
+    public final MvccStore store;
+    public final MemberRegistry members;
+    public final AlarmRegistry alarms;
+    public final Lessor lessor;
+    public final Registries registries;
     final WatchableStore watches;
     private final FileSystem files;
     private final Applier applier;
     final ResponseBudget budget;
     private long index;
 
-    TestStateMachine(Path directory) throws IOException {
+    public TestStateMachine(Path directory) throws IOException {
         this(directory, KvApplier.MAX_ENTRY_GROWTH_BYTES);
     }
 
@@ -57,8 +57,14 @@ final class TestStateMachine implements AutoCloseable {
         this(FileSystem.real(), directory, SegmentLog.SEGMENT_BYTES, growthLimit, budget, new NoStaging());
     }
 
-    TestStateMachine(Path directory, StagingArea staging) throws IOException {
-        this(FileSystem.real(), directory, SegmentLog.SEGMENT_BYTES, KvApplier.MAX_ENTRY_GROWTH_BYTES, new ResponseBudget(1 << 20), staging);
+    public TestStateMachine(Path directory, StagingArea staging) throws IOException {
+        this(
+                FileSystem.real(),
+                directory,
+                SegmentLog.SEGMENT_BYTES,
+                KvApplier.MAX_ENTRY_GROWTH_BYTES,
+                new ResponseBudget(1 << 20),
+                staging);
     }
 
     /** Uses small segments on the given file system. */
@@ -67,7 +73,12 @@ final class TestStateMachine implements AutoCloseable {
     }
 
     private TestStateMachine(
-            FileSystem files, Path directory, long segmentBytes, long growthLimit, ResponseBudget budget, StagingArea staging)
+            FileSystem files,
+            Path directory,
+            long segmentBytes,
+            long growthLimit,
+            ResponseBudget budget,
+            StagingArea staging)
             throws IOException {
         this.files = files;
         this.budget = budget;
@@ -84,19 +95,19 @@ final class TestStateMachine implements AutoCloseable {
     }
 
     /** Applies one command as its own entry and commits. */
-    Result apply(CommandType type, MessageLite request) {
+    public Result apply(CommandType type, MessageLite request) {
         Result result = applyWithoutCommit(type, request);
         commit();
         return result;
     }
 
-    Result apply(CommandType type, LeaseCommand command) {
+    public Result apply(CommandType type, LeaseCommand command) {
         Result result = applyWithoutCommit(type, command);
         commit();
         return result;
     }
 
-    Result apply(LeaseRenewals renewals) {
+    public Result apply(LeaseRenewals renewals) {
         Result result = applyWithoutCommit(CommandType.LEASE_RENEW, renewals.encode());
         commit();
         return result;
@@ -139,7 +150,7 @@ final class TestStateMachine implements AutoCloseable {
         return applyWithoutCommit(entry(type, body));
     }
 
-    Result applyWithoutCommit(ByteBuffer entry) {
+    public Result applyWithoutCommit(ByteBuffer entry) {
         List<Result> results = new ArrayList<>();
         applier.apply(index + 1, entry, results::add);
         index++;
@@ -151,7 +162,7 @@ final class TestStateMachine implements AutoCloseable {
         applier.apply(++index, CommandCodec.withTime(entry(type, body), millis).put(0, (byte) format));
     }
 
-    static ByteBuffer entry(CommandType type, byte[] body) {
+    public static ByteBuffer entry(CommandType type, byte[] body) {
         ByteBuffer entry =
                 ByteBuffer.allocate(CommandCodec.ENTRY_HEADER_BYTES + CommandCodec.COMMAND_HEADER_BYTES + body.length);
         CommandCodec.writeEntryHeader(entry, EntryOrigin.NONE, 1);
@@ -160,25 +171,25 @@ final class TestStateMachine implements AutoCloseable {
     }
 
     /** Returns the index of the last applied entry. */
-    long index() {
+    public long index() {
         return index;
     }
 
     /** Saves a snapshot in a new directory. */
-    Path save(Path snapshot) throws IOException {
+    public Path save(Path snapshot) throws IOException {
         files.createDirectories(snapshot);
         store.rollSegment();
         store.checkpoint(snapshot);
         return snapshot;
     }
 
-    void install(Path snapshot) throws IOException {
+    public void install(Path snapshot) throws IOException {
         applier.install(snapshot);
         applier.wakeWatches();
         index = store.appliedIndex();
     }
 
-    void commit() {
+    public void commit() {
         applier.commit(index, 1);
         applier.wakeWatches();
     }

@@ -5,8 +5,8 @@
 package dev.nightjar.watch.catchup;
 
 import dev.nightjar.fs.DiskReads;
-import dev.nightjar.mvcc.Change;
-import dev.nightjar.mvcc.Change.RetainedChanges;
+import dev.nightjar.mvcc.changes.Change;
+import dev.nightjar.mvcc.changes.Change.RetainedChanges;
 import dev.nightjar.mvcc.range.KeySelector;
 import dev.nightjar.watch.match.MatchCollector;
 import dev.nightjar.watch.match.RangeIndex;

@@ -4,10 +4,10 @@
  */
 package dev.nightjar.watch.catchup;
 
-import dev.nightjar.mvcc.Change;
-import dev.nightjar.mvcc.Retention;
-import dev.nightjar.mvcc.RevisionChanges;
+import dev.nightjar.mvcc.changes.Change;
+import dev.nightjar.mvcc.changes.RevisionChanges;
 import dev.nightjar.mvcc.range.KeySelector;
+import dev.nightjar.mvcc.read.Retention;
 import dev.nightjar.watch.model.EventBatch;
 import dev.nightjar.watch.model.WatchLimits;
 import dev.nightjar.watch.model.WatchOptions;

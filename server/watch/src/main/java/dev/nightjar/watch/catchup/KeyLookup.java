@@ -4,8 +4,8 @@
  */
 package dev.nightjar.watch.catchup;
 
-import dev.nightjar.mvcc.Change;
-import dev.nightjar.mvcc.ChangeSource;
+import dev.nightjar.mvcc.changes.Change;
+import dev.nightjar.mvcc.changes.ChangeSource;
 import dev.nightjar.watch.match.RangeIndex;
 import dev.nightjar.watch.match.WatchedRange;
 import dev.nightjar.watch.model.WatchLimits;

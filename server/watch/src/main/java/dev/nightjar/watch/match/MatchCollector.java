@@ -4,7 +4,7 @@
  */
 package dev.nightjar.watch.match;
 
-import dev.nightjar.mvcc.Change;
+import dev.nightjar.mvcc.changes.Change;
 import dev.nightjar.watch.match.WatchedRangeSet.Part;
 import dev.nightjar.watch.model.WatchLimits;
 import java.util.ArrayList;

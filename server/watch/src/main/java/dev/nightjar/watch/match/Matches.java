@@ -5,8 +5,8 @@
 package dev.nightjar.watch.match;
 
 import dev.nightjar.fs.DiskReads;
-import dev.nightjar.mvcc.Change;
-import dev.nightjar.mvcc.PreviousValues;
+import dev.nightjar.mvcc.changes.Change;
+import dev.nightjar.mvcc.changes.PreviousValues;
 import dev.nightjar.watch.model.EventBatch;
 import dev.nightjar.watch.model.WatchOptions;
 import dev.nightjar.watch.source.EventHistory;

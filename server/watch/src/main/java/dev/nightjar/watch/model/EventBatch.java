@@ -5,7 +5,7 @@
 package dev.nightjar.watch.model;
 
 import com.google.protobuf.CodedOutputStream;
-import dev.nightjar.mvcc.Change;
+import dev.nightjar.mvcc.changes.Change;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.watch.model;
 
-import dev.nightjar.mvcc.Change;
+import dev.nightjar.mvcc.changes.Change;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 

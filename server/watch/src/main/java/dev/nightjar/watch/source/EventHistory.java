@@ -4,9 +4,9 @@
  */
 package dev.nightjar.watch.source;
 
-import dev.nightjar.mvcc.Change;
-import dev.nightjar.mvcc.ChangeHistory;
-import dev.nightjar.mvcc.PreviousValues;
+import dev.nightjar.mvcc.changes.Change;
+import dev.nightjar.mvcc.changes.ChangeHistory;
+import dev.nightjar.mvcc.changes.PreviousValues;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;

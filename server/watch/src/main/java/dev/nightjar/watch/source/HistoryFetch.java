@@ -4,9 +4,9 @@
  */
 package dev.nightjar.watch.source;
 
-import dev.nightjar.mvcc.Change;
-import dev.nightjar.mvcc.ChangeHistory;
-import dev.nightjar.mvcc.RevisionChanges;
+import dev.nightjar.mvcc.changes.Change;
+import dev.nightjar.mvcc.changes.ChangeHistory;
+import dev.nightjar.mvcc.changes.RevisionChanges;
 import dev.nightjar.watch.model.WatchLimits;
 import java.util.ArrayList;
 import java.util.List;

@@ -4,11 +4,11 @@
  */
 package dev.nightjar.watch.source;
 
-import dev.nightjar.mvcc.Change;
-import dev.nightjar.mvcc.ChangeHistory;
-import dev.nightjar.mvcc.ChangeSource;
-import dev.nightjar.mvcc.PreviousValues;
-import dev.nightjar.mvcc.RevisionChanges;
+import dev.nightjar.mvcc.changes.Change;
+import dev.nightjar.mvcc.changes.ChangeHistory;
+import dev.nightjar.mvcc.changes.ChangeSource;
+import dev.nightjar.mvcc.changes.PreviousValues;
+import dev.nightjar.mvcc.changes.RevisionChanges;
 import java.util.Iterator;
 import java.util.Queue;
 import java.util.Set;

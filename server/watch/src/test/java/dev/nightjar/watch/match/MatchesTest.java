@@ -6,7 +6,7 @@ package dev.nightjar.watch.match;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.mvcc.Change;
+import dev.nightjar.mvcc.changes.Change;
 import dev.nightjar.watch.MemoryStore;
 import dev.nightjar.watch.model.EventBatch;
 import dev.nightjar.watch.model.WatchOptions;

@@ -7,7 +7,7 @@ package dev.nightjar.watch.source;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.mvcc.Change;
+import dev.nightjar.mvcc.changes.Change;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;

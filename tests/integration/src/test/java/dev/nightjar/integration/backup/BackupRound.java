@@ -8,8 +8,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.backup.Archive;
 import dev.nightjar.backup.RestoreTarget;
-import dev.nightjar.backup.objectstore.ArchiveUrl;
 import dev.nightjar.backup.objectstore.ObjectStore;
+import dev.nightjar.config.ArchiveUrl;
 import dev.nightjar.integration.driver.ApiClient;
 import dev.nightjar.integration.driver.Await;
 import dev.nightjar.integration.driver.Seeds;

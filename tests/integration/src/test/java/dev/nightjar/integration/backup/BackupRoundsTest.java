@@ -4,7 +4,7 @@
  */
 package dev.nightjar.integration.backup;
 
-import dev.nightjar.backup.objectstore.ArchiveUrl;
+import dev.nightjar.config.ArchiveUrl;
 import dev.nightjar.integration.driver.Seeds;
 import dev.nightjar.integration.fault.injection.InProcessCluster;
 import dev.nightjar.testkit.ClusterSettings;

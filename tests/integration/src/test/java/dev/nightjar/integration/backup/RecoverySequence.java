@@ -8,11 +8,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.backup.Branch;
 import dev.nightjar.backup.Upload;
+import dev.nightjar.bootstrap.datadir.StartingPoint;
 import dev.nightjar.integration.driver.ApiClient;
 import dev.nightjar.integration.driver.Await;
 import dev.nightjar.integration.driver.Seeds;
-import dev.nightjar.member.StartupException;
-import dev.nightjar.node.datadir.StartingPoint;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.ClusterSettings.MemberPorts;
 import dev.nightjar.testkit.LocalCluster;

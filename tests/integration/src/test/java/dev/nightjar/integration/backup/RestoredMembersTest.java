@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import dev.nightjar.backup.Archive;
 import dev.nightjar.backup.Catalog;
-import dev.nightjar.backup.objectstore.ArchiveUrl;
+import dev.nightjar.config.ArchiveUrl;
 import dev.nightjar.integration.driver.ApiClient;
 import dev.nightjar.integration.driver.Await;
 import dev.nightjar.integration.driver.Commands;

@@ -6,7 +6,7 @@ package dev.nightjar.integration.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.backup.objectstore.ArchiveUrl;
+import dev.nightjar.config.ArchiveUrl;
 import dev.nightjar.integration.driver.Cluster;
 import dev.nightjar.integration.driver.FreshServer;
 import dev.nightjar.integration.driver.Relay;

@@ -7,8 +7,8 @@ package dev.nightjar.integration.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.backup.objectstore.ArchiveUrl;
 import dev.nightjar.backup.objectstore.ObjectStore;
+import dev.nightjar.config.ArchiveUrl;
 import dev.nightjar.integration.driver.Await;
 import dev.nightjar.integration.driver.S3Server;
 import java.io.IOException;

@@ -8,8 +8,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.management.HotSpotDiagnosticMXBean;
-import dev.nightjar.backup.objectstore.ArchiveUrl;
 import dev.nightjar.backup.objectstore.ObjectStore;
+import dev.nightjar.config.ArchiveUrl;
 import dev.nightjar.integration.driver.Await;
 import dev.nightjar.integration.driver.Relay;
 import dev.nightjar.integration.driver.S3Server;

@@ -6,18 +6,18 @@ package dev.nightjar.integration.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.nightjar.bootstrap.Bootstrap;
+import dev.nightjar.bootstrap.datadir.MemberInitializer;
+import dev.nightjar.bootstrap.datadir.StartingPoint;
 import dev.nightjar.config.ServerConfig;
 import dev.nightjar.config.Version;
+import dev.nightjar.formats.bbolt.Database;
+import dev.nightjar.formats.snapshot.StoreRestore;
 import dev.nightjar.integration.driver.ApiClient;
 import dev.nightjar.integration.driver.Commands;
 import dev.nightjar.integration.driver.NightjarProcess;
-import dev.nightjar.member.bootstrap.Bootstrap;
-import dev.nightjar.node.datadir.MemberInitializer;
-import dev.nightjar.node.datadir.StartingPoint;
 import dev.nightjar.proto.etcdserverpb.SnapshotRequest;
 import dev.nightjar.proto.etcdserverpb.SnapshotResponse;
-import dev.nightjar.state.bbolt.Database;
-import dev.nightjar.state.snapshot.StoreRestore;
 import dev.nightjar.testkit.LocalMember;
 import java.io.IOException;
 import java.io.OutputStream;

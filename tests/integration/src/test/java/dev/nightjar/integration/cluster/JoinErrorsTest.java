@@ -7,6 +7,8 @@ package dev.nightjar.integration.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.bootstrap.BootstrapException;
+import dev.nightjar.bootstrap.Bootstrapper;
 import dev.nightjar.config.ServerConfig;
 import dev.nightjar.integration.driver.ApiClient;
 import dev.nightjar.integration.driver.Commands;
@@ -15,8 +17,6 @@ import dev.nightjar.integration.driver.FreshServer;
 import dev.nightjar.integration.driver.Ports;
 import dev.nightjar.integration.driver.ServerKind;
 import dev.nightjar.integration.driver.ServerUnderTest;
-import dev.nightjar.member.bootstrap.BootstrapException;
-import dev.nightjar.member.bootstrap.Bootstrapper;
 import dev.nightjar.proto.etcdserverpb.MemberAddRequest;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -10,11 +10,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.integration.driver.ApiClient;
 import dev.nightjar.integration.driver.Replicas;
-import dev.nightjar.member.StartupException;
 import dev.nightjar.proto.v1.KeysGrpc;
 import dev.nightjar.proto.v1.ListEntry;
 import dev.nightjar.proto.v1.ListKeysRequest;
 import dev.nightjar.proto.v1.ListKeysResponse;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.testkit.LocalMember;
 import java.net.URI;

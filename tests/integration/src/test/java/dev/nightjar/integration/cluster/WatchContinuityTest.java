@@ -52,7 +52,7 @@ class WatchContinuityTest {
 
     @Test
     void watch_has_no_gap_or_duplicate_across_a_snapshot_install() throws Exception {
-        Logger log = (Logger) LoggerFactory.getLogger("dev.nightjar.node.NodeStateMachine");
+        Logger log = (Logger) LoggerFactory.getLogger("dev.nightjar.replication.NodeStateMachine");
         ListAppender<ILoggingEvent> appender = new ListAppender<>();
         appender.start();
         log.addAppender(appender);

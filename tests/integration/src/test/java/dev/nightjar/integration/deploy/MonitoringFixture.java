@@ -7,10 +7,10 @@ package dev.nightjar.integration.deploy;
 import static org.junit.jupiter.api.Assertions.assertAll;
 
 import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.member.StartupException;
 import dev.nightjar.proto.etcdserverpb.AlarmRequest;
 import dev.nightjar.proto.etcdserverpb.AlarmRequest.AlarmAction;
 import dev.nightjar.proto.etcdserverpb.AlarmType;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.ClusterSettings.MemberPorts;
 import dev.nightjar.testkit.LocalCluster;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.integration.driver;
 
-import dev.nightjar.member.StartupException;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.testkit.LocalMember;

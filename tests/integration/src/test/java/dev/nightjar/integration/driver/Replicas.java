@@ -4,10 +4,10 @@
  */
 package dev.nightjar.integration.driver;
 
-import dev.nightjar.member.StartupException;
 import dev.nightjar.proto.etcdserverpb.MemberListRequest;
 import dev.nightjar.proto.v1.AddReplicaRequest;
 import dev.nightjar.proto.v1.AdminGrpc;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.ClusterSettings.MemberPorts;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.testkit.LocalMember;

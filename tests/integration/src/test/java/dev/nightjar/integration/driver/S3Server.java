@@ -4,8 +4,8 @@
  */
 package dev.nightjar.integration.driver;
 
-import dev.nightjar.backup.objectstore.ArchiveUrl;
 import dev.nightjar.backup.objectstore.ObjectStore;
+import dev.nightjar.config.ArchiveUrl;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

@@ -4,22 +4,22 @@
  */
 package dev.nightjar.integration.fuzz;
 
+import dev.nightjar.bootstrap.datadir.Identity;
+import dev.nightjar.bootstrap.datadir.MemberDisk;
+import dev.nightjar.bootstrap.datadir.MemberRemovedException;
+import dev.nightjar.bootstrap.datadir.UnusableFilesException;
 import dev.nightjar.config.ConfigException;
 import dev.nightjar.config.ServerConfig;
 import dev.nightjar.consensus.MemberId;
 import dev.nightjar.consensus.jraft.rpc.PeerMessages;
 import dev.nightjar.integration.driver.FreshServer;
-import dev.nightjar.member.NightjarServer;
-import dev.nightjar.member.ServerEnvironment;
-import dev.nightjar.member.StartupException;
-import dev.nightjar.member.metrics.Metrics;
-import dev.nightjar.node.datadir.Identity;
-import dev.nightjar.node.datadir.MemberDisk;
-import dev.nightjar.node.datadir.MemberRemovedException;
-import dev.nightjar.node.datadir.UnusableFilesException;
 import dev.nightjar.peer.PeerChannel;
 import dev.nightjar.peer.PeerException;
 import dev.nightjar.peer.PeerNetwork;
+import dev.nightjar.server.NightjarServer;
+import dev.nightjar.server.ServerEnvironment;
+import dev.nightjar.server.StartupException;
+import dev.nightjar.server.metrics.Metrics;
 import dev.nightjar.wire.EventLoops;
 import java.io.IOException;
 import java.net.InetSocketAddress;

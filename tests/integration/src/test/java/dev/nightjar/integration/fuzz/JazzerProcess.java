@@ -44,7 +44,7 @@ final class JazzerProcess {
     private static final List<String> INSTRUMENTED = List.of(
             "dev.nightjar.wire.**",
             "dev.nightjar.gateway.**",
-            "dev.nightjar.member.http.**",
+            "dev.nightjar.server.http.**",
             "dev.nightjar.peer.**",
             "dev.nightjar.services.**",
             "dev.nightjar.state.apply.**",

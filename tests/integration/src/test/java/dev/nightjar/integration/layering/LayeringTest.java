@@ -62,17 +62,20 @@ class LayeringTest {
             Map.entry("mvcc", List.of("proto", "fs")),
             Map.entry("watch", List.of("mvcc")),
             Map.entry("state", List.of("watch")),
-            Map.entry("backup", List.of("state")),
-            Map.entry("standby", List.of("state", "clientcore")),
+            Map.entry("formats", List.of("state")),
+            Map.entry("config", List.of("base")),
+            Map.entry("backup", List.of("formats", "config")),
+            Map.entry("standby", List.of("formats", "config", "clientcore")),
             Map.entry("gateway", List.of("proto", "wire")),
-            Map.entry("config", List.of("backup", "standby", "consensus", "wire")),
-            Map.entry("peer", List.of("config")),
-            Map.entry("node", List.of("peer")),
-            Map.entry("services", List.of("node")),
-            Map.entry("member", List.of("services", "gateway")),
-            Map.entry("launcher", List.of("member", "cli")),
-            Map.entry("testkit", List.of("member")),
-            Map.entry("embedded", List.of("member")));
+            Map.entry("network", List.of("config", "fs", "wire")),
+            Map.entry("peer", List.of("config", "consensus", "wire")),
+            Map.entry("bootstrap", List.of("backup", "network", "peer")),
+            Map.entry("replication", List.of("bootstrap", "standby")),
+            Map.entry("services", List.of("replication")),
+            Map.entry("server", List.of("services", "gateway")),
+            Map.entry("launcher", List.of("server", "cli")),
+            Map.entry("testkit", List.of("server")),
+            Map.entry("embedded", List.of("server")));
 
     private final JavaClasses all = new ClassFileImporter()
             .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
@@ -124,7 +127,7 @@ class LayeringTest {
     void server_uses_the_java_client_only_through_the_standby() {
         noClasses()
                 .that()
-                .resideInAnyPackage(packages("config peer node services member"))
+                .resideInAnyPackage(packages("replication services server"))
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage(packages("clientcore"))
@@ -140,7 +143,7 @@ class LayeringTest {
                 + " com.google.errorprone.annotations..",
         "backup, com.google.protobuf.. com.google.gson.. com.google.crypto.tink.. software.amazon.awssdk.. javax.crypto.."
                 + " javax.xml.stream.. org.slf4j.. com.google.errorprone.annotations..",
-        "mvcc watch state, com.google.protobuf.. com.google.gson.. org.slf4j.. com.google.errorprone.annotations.."
+        "mvcc watch state formats, com.google.protobuf.. com.google.gson.. org.slf4j.. com.google.errorprone.annotations.."
     })
     void module_uses_only_allowed_libraries(String modules, String libraries) {
         String[] allowed =
@@ -218,24 +221,25 @@ class LayeringTest {
         "mvcc, mvcc.stamp, ''",
         "mvcc, mvcc.range, ''",
         "mvcc, mvcc.storage, mvcc.stamp",
-        "state, state.bbolt, ''",
-        "state, state.snapshot, state state.bbolt state.lease state.auth state.cluster state.apply",
+        "mvcc, mvcc.read, mvcc.stamp mvcc.range mvcc.storage mvcc.index mvcc.rows",
+        "formats, formats.bbolt, ''",
         "state, state.cluster, state",
         "state, state.apply, state state.cluster state.lease state.auth",
         "state, state.lease, state",
         "state, state.auth, state",
         "backup, backup.objectstore, ''",
         "consensus, consensus.log, consensus",
-        "node, node.logging, ''",
-        "services, services.audit, ''",
+        "network, network.dns, ''",
+        "bootstrap, bootstrap.handshake, ''",
+        "bootstrap, bootstrap.memory, ''",
+        "bootstrap, bootstrap.datadir, bootstrap.handshake bootstrap.memory",
+        "services, services.logging, ''",
+        "services, services.audit, services.logging",
         "services, services.token, ''",
-        "member, member.metrics, ''",
-        "member, member.http, member.metrics",
-        "member, member.listener, member.metrics member.tls",
-        "member, member.dns, ''",
-        "member, member.tls, member.dns",
-        "member, member.bootstrap, member.dns member.http member.tls member.listener member.metrics",
-        "member, member.trace, member.dns",
+        "server, server.metrics, ''",
+        "server, server.http, server.metrics",
+        "server, server.listener, server.metrics",
+        "server, server.trace, ''",
         "clientcore, clientcore.export, ''",
         "clientcore, clientcore.remote, clientcore",
         "clientcore, clientcore.store, clientcore clientcore.cache",
@@ -283,6 +287,18 @@ class LayeringTest {
                         assertThat(count).as("top-level types in %s", name).isLessThanOrEqualTo(MAX_TYPES_PER_PACKAGE));
     }
 
+    /** These are public only because the store has several packages. */
+    @Test
+    void only_the_store_uses_its_internals() {
+        noClasses()
+                .that()
+                .resideOutsideOfPackage(ROOT + "mvcc..")
+                .should()
+                .dependOnClassesThat()
+                .haveNameMatching(".*\\.mvcc\\.\\w+\\.(PublishedState|ReadScope|RangeReader|StoreChanges|CompactionHashes)\\b.*")
+                .check(all);
+    }
+
     @Test
     void only_the_wiring_depends_on_the_parts_of_the_node() {
         String parts = "Node(State|Replication|Membership|Maintenance)";
@@ -302,19 +318,18 @@ class LayeringTest {
                 .haveNameNotMatching(".*\\.(Node|ServerStartup|NightjarServer|ClientServices)(\\$.*)?")
                 .should()
                 .dependOnClassesThat()
-                .haveFullyQualifiedName(all.get("dev.nightjar.node.Node").getName())
+                .haveFullyQualifiedName(all.get("dev.nightjar.replication.Node").getName())
                 .check(all);
     }
 
     @Test
-    void tokens_and_tls_use_only_the_auth_part_of_the_state() {
+    void tokens_use_only_the_auth_part_of_the_state() {
         noClasses()
                 .that()
-                .resideInAnyPackage(packages("services.token member.tls"))
+                .resideInAnyPackage(packages("services.token"))
                 .should()
-                .dependOnClassesThat(resideInAnyPackage(packages("mvcc watch state node"))
-                        .and(resideOutsideOfPackages(
-                                "dev.nightjar.state", "dev.nightjar.state.auth", "dev.nightjar.node.logging")))
+                .dependOnClassesThat(resideInAnyPackage(packages("mvcc watch state formats bootstrap replication"))
+                        .and(resideOutsideOfPackages("dev.nightjar.state", "dev.nightjar.state.auth")))
                 .check(all);
     }
 
@@ -333,7 +348,7 @@ class LayeringTest {
     void only_the_resource_budget_reads_the_memory_limits_of_the_jvm() {
         noClasses()
                 .that()
-                .doNotHaveSimpleName("ResourceBudget")
+                .haveNameNotMatching(".*\\.(ResourceBudget|MemoryPools)")
                 .and()
                 .doNotHaveFullyQualifiedName("dev.nightjar.clientcore.Call") // a client has no budget
                 .should()
@@ -379,8 +394,8 @@ class LayeringTest {
     void server_uses_no_jvm_wide_schedulers() {
         noClasses()
                 .that()
-                .resideInAnyPackage(packages("base fs wire consensus mvcc watch state backup standby gateway"
-                        + " config peer node services member embedded"))
+                .resideInAnyPackage(packages("base fs wire consensus mvcc watch state formats backup standby gateway"
+                        + " config network peer bootstrap replication services server embedded"))
                 .and()
                 .doNotHaveSimpleName("S3Store")
                 .and()
@@ -403,7 +418,8 @@ class LayeringTest {
         noClasses()
                 .that()
                 .resideInAnyPackage(
-                        packages("consensus mvcc watch state gateway config peer node services member launcher"))
+                        packages("consensus mvcc watch state formats gateway config network peer bootstrap replication"
+                                + " services server launcher"))
                 .and()
                 .haveNameNotMatching(".*\\.(ProtoParser|PeerMessages)")
                 .should()
@@ -437,7 +453,7 @@ class LayeringTest {
 
     @Test
     void state_machine_uses_no_clock_randomness_environment_or_threads() {
-        determinismRule(packages("mvcc watch state")).check(all);
+        determinismRule(packages("mvcc watch state formats")).check(all);
     }
 
     @Test
@@ -460,7 +476,7 @@ class LayeringTest {
     void only_the_state_machine_and_the_owners_of_a_store_have_its_writer() {
         noClasses()
                 .that()
-                .resideOutsideOfPackages(packages("mvcc state node.datadir"))
+                .resideOutsideOfPackages(packages("mvcc state formats bootstrap.datadir"))
                 .and()
                 .haveNameNotMatching(".*\\.(NodeState|NodeStateMachine|StoreMaintenance|ScratchStore)")
                 .should()
@@ -474,7 +490,7 @@ class LayeringTest {
         noClasses()
                 .that()
                 .resideOutsideOfPackages(
-                        "dev.nightjar.state.apply..", "dev.nightjar.mvcc..", "dev.nightjar.state.snapshot..")
+                        "dev.nightjar.state.apply..", "dev.nightjar.mvcc..", "dev.nightjar.formats.snapshot..")
                 .should()
                 .callMethodWhere(StoreWrites.call(StoreWrites.KEYS))
                 .check(all);

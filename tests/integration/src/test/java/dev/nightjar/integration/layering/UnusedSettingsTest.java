@@ -41,9 +41,11 @@ class UnusedSettingsTest {
                         .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
                         .importPackages(
                                 "dev.nightjar.config",
-                                "dev.nightjar.node",
+                                "dev.nightjar.network",
+                                "dev.nightjar.bootstrap",
+                                "dev.nightjar.replication",
                                 "dev.nightjar.services",
-                                "dev.nightjar.member",
+                                "dev.nightjar.server",
                                 "dev.nightjar.launcher")
                         .stream()
                         .filter(type -> type.isRecord()

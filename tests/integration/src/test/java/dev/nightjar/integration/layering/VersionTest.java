@@ -29,7 +29,7 @@ class VersionTest {
     void every_module_has_the_version_of_the_server() throws IOException {
         List<String> modules = matches(MODULE, ROOT.resolve("pom.xml"));
 
-        assertThat(modules).contains("server/member");
+        assertThat(modules).contains("server/server");
         assertThat(matches(COORDINATES, ROOT.resolve("pom.xml"))).containsOnly(Version.NIGHTJAR);
         for (String module : modules) {
             assertThat(matches(COORDINATES, ROOT.resolve(module).resolve("pom.xml")))

@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.integration.driver.Replicas;
 import dev.nightjar.integration.driver.Seeds;
-import dev.nightjar.member.StartupException;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.testkit.LocalMember;

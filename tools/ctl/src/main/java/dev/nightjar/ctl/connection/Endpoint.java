@@ -32,7 +32,7 @@ public record Endpoint(String text, String host, int port, Security security) {
      */
     public static Endpoint parse(String text) {
         try {
-            var address = dev.nightjar.clientcore.remote.Endpoint.parse(text, false);
+            var address = dev.nightjar.base.Endpoint.parse(text, false);
             Security security =
                     address.tls() ? Security.TLS : text.contains("://") ? Security.PLAIN : Security.UNSPECIFIED;
             return new Endpoint(text.strip(), address.host(), address.port(), security);
@@ -57,7 +57,7 @@ public record Endpoint(String text, String host, int port, Security security) {
         return endpoints;
     }
 
-    dev.nightjar.clientcore.remote.Endpoint address(boolean tls) {
-        return new dev.nightjar.clientcore.remote.Endpoint(tls, host, port);
+    dev.nightjar.base.Endpoint address(boolean tls) {
+        return new dev.nightjar.base.Endpoint(tls, host, port);
     }
 }

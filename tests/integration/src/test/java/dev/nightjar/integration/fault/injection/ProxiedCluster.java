@@ -5,7 +5,7 @@
 package dev.nightjar.integration.fault.injection;
 
 import dev.nightjar.integration.driver.PeerLinks;
-import dev.nightjar.member.StartupException;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.ClusterSettings.MemberPorts;
 import dev.nightjar.testkit.LocalCluster;

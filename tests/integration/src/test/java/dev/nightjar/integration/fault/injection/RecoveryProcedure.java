@@ -7,7 +7,7 @@ package dev.nightjar.integration.fault.injection;
 import dev.nightjar.integration.backup.Snapshots;
 import dev.nightjar.integration.driver.ApiClient;
 import dev.nightjar.integration.driver.Replicas;
-import dev.nightjar.member.StartupException;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.ClusterSettings.MemberPorts;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.testkit.LocalMember;

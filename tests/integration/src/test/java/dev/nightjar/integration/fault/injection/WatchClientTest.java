@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.integration.driver.Seeds;
 import dev.nightjar.integration.driver.WatchCall;
-import dev.nightjar.member.StartupException;
+import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.LocalCluster;
 import java.time.Duration;
 import java.util.List;

@@ -8,8 +8,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.integration.driver.Await;
 import dev.nightjar.integration.driver.BytesCall;
-import dev.nightjar.member.listener.ClientServices;
 import dev.nightjar.proto.etcdserverpb.LeaseGrpc;
+import dev.nightjar.server.listener.ClientServices;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.Metadata;

@@ -7,7 +7,7 @@ package dev.nightjar.integration.fault.overload;
 import dev.nightjar.config.ServerConfig;
 import dev.nightjar.integration.driver.Ports;
 import dev.nightjar.integration.driver.ServerUnderTest;
-import dev.nightjar.member.NightjarServer;
+import dev.nightjar.server.NightjarServer;
 import dev.nightjar.wire.inprocess.InProcessResponses;
 import java.io.DataInputStream;
 import java.io.IOException;

@@ -1,0 +1,9 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+/** Tests of {@code dev.nightjar.node.integrity}. */
+@NullMarked
+package dev.nightjar.replication.integrity;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,6 @@
+/*
+ * Copyright The Nightjar Authors.
+ * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
+ */
+/** Tests of the listeners. */
+package dev.nightjar.server.listener;
