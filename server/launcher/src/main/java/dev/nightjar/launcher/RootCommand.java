@@ -7,7 +7,6 @@ package dev.nightjar.launcher;
 import dev.nightjar.cli.CompletionCommand;
 import dev.nightjar.cli.HelpCommand;
 import dev.nightjar.cli.HelpLayout;
-import dev.nightjar.cli.RemovedCommands;
 import dev.nightjar.cli.UsageErrors;
 import dev.nightjar.config.RemovedFlags;
 import dev.nightjar.config.Usage;
@@ -115,7 +114,7 @@ final class RootCommand extends Subcommand {
     }
 
     private static Map<String, String> hints() {
-        Map<String, String> hints = new HashMap<>(RemovedCommands.hints("nightjar"));
+        Map<String, String> hints = new HashMap<>();
         CLIENT_COMMANDS.forEach(name -> hints.put("nightjar " + name, "Did you mean 'nightjar ctl " + name + "'?"));
         START_WORDS.forEach(name -> hints.put("nightjar " + name, NO_START_COMMAND));
         hints.put("nightjar undo", "Did you mean 'nightjar ctl revert'?");

@@ -87,8 +87,8 @@ class MainTest {
     help snapshots                       | 1 | Did you mean 'snapshot'?
     put a b                              | 1 | Did you mean 'nightjar ctl put'?
     defrag --data-dir=d                  | 1 | Use 'nightjar ctl defrag'
-    make-mirror --prefix store h:1       | 1 | Use a standby
-    check perf --help                    | 1 | Use 'etcdctl check perf'
+    get --prefix store                   | 1 | Did you mean 'nightjar ctl get'?
+    lease grant --help                   | 1 | Did you mean 'nightjar ctl lease'?
     gateway start                        | 1 | Nightjar has no built-in proxy.
     grpc-proxy start                     | 1 | Nightjar has no built-in proxy.
     store verfy                          | 2 | Did you mean 'verify'?

@@ -6,7 +6,6 @@ package dev.nightjar.ctl;
 
 import dev.nightjar.cli.CompletionCommand;
 import dev.nightjar.cli.HelpCommand;
-import dev.nightjar.cli.RemovedCommands;
 import dev.nightjar.cli.UsageErrors;
 import dev.nightjar.ctl.command.CommandContext;
 import dev.nightjar.ctl.command.CommandGroup;
@@ -122,11 +121,11 @@ final class RootCommand extends CommandGroup {
     }
 
     /**
-     * Returns hints for unknown commands: commands of {@code nightjar} itself, former {@code etcdctl} commands, and
-     * command names from other tools.
+     * Returns hints for unknown commands: commands of {@code nightjar} itself, commands that only {@code etcdctl} has or
+     * had, and command names from other tools.
      */
     private static Map<String, String> hints() {
-        Map<String, String> hints = new HashMap<>(RemovedCommands.hints("nightjar ctl"));
+        Map<String, String> hints = new HashMap<>();
         BiConsumer<String, String> add = (words, hint) ->
                 Stream.of(words.split(",", -1)).forEach(word -> hints.put("nightjar ctl " + word, hint));
         add.accept("snapshot status", "Use 'nightjar snapshot status', which works on a file and needs no server.");
@@ -136,11 +135,13 @@ final class RootCommand extends CommandGroup {
         add.accept("restore", "Use 'revert' to undo changes, or 'nightjar backup restore' for a new data directory.");
         add.accept("dev-cluster", "Did you mean 'nightjar dev-cluster'?");
         add.accept("defrag --data-dir", "Only a running server can be defragmented; select it with --endpoints.");
+        add.accept("make-mirror", "Use a standby ('nightjar --standby-of=URL') or 'etcdctl make-mirror'.");
+        add.accept("check", "Use 'etcdctl check perf' or 'etcdctl check datascale'.");
         add.accept("set,mk,update", "Did you mean 'put'?");
         add.accept("rm,remove,delete", "Did you mean 'del'?");
         add.accept("undo,rollback", "Did you mean 'revert'?");
         add.accept("history,changes,blame", "Did you mean 'log'?");
-        add.accept("ls,list,keys", "To list keys, use 'nightjar ctl get --prefix --keys-only PREFIX'.");
+        add.accept("list,keys", "To list keys, use 'nightjar ctl get --prefix --keys-only PREFIX'.");
         add.accept("cluster-health,health", "Did you mean 'endpoint health --cluster'?");
         return hints;
     }
