@@ -5,9 +5,6 @@
 package dev.nightjar.recipes;
 
 import java.net.URI;
-import java.net.URLDecoder;
-import java.nio.charset.StandardCharsets;
-import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
@@ -43,9 +40,9 @@ final class EndpointCodec {
 
     /** Throws {@link IllegalArgumentException} if the entry is malformed, or if its address has no host. */
     static ServiceInstance decode(String key, String value) {
-        String[] name = splitPair(key, "/");
-        if (!value.stripLeading().startsWith("{")) {
-            return decodeLegacy(name[0], name[1], value);
+        String[] name = key.split("/", 2);
+        if (name.length < 2) {
+            throw new IllegalArgumentException("\"/\" is missing");
         }
         // Like Go, this matches field names in any case, and ignores Op.
         Map<String, String> fields = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
@@ -85,25 +82,5 @@ final class EndpointCodec {
 
     private static String text(String json) {
         return json.startsWith("\"") ? Json.unquote(json) : json;
-    }
-
-    /** Release 0.4.0 wrote the URI, and a form-encoded line for each metadata entry. */
-    private static ServiceInstance decodeLegacy(String service, String id, String value) {
-        String[] lines = value.strip().split("\n", -1);
-        Map<String, String> metadata = new HashMap<>();
-        for (int i = 1; i < lines.length; i++) {
-            String[] pair = splitPair(lines[i], "=");
-            metadata.put(
-                    URLDecoder.decode(pair[0], StandardCharsets.UTF_8),
-                    URLDecoder.decode(pair[1], StandardCharsets.UTF_8));
-        }
-        return new ServiceInstance(service, id, URI.create(lines[0]), metadata);
-    }
-
-    private static String[] splitPair(String text, String separator) {
-        if (!text.contains(separator)) {
-            throw new IllegalArgumentException("\"" + separator + "\" is missing");
-        }
-        return text.split(separator, 2);
     }
 }

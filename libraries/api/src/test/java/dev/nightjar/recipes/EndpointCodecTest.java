@@ -44,17 +44,12 @@ class EndpointCodecTest {
         assertThat(instance.metadata()).isEqualTo(Map.of("a", "😀\b\f\n\r\t"));
     }
 
-    @Test
-    void reads_the_format_of_release_0_4_0() {
-        assertThat(decode("https://h:1\nzone=a+b"))
-                .isEqualTo(new ServiceInstance("web", "1", URI.create("https://h:1"), Map.of("zone", "a b")));
-    }
-
     @ParameterizedTest
     @ValueSource(
             strings = {
                 "",
                 "10.0.0.7:80",
+                "https://h:1",
                 "{}",
                 "{\"Addr\":80}",
                 "{\"Addr\":\":80\"}",

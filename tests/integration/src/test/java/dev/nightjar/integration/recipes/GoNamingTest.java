@@ -100,7 +100,6 @@ class GoNamingTest {
                         new ServiceInstance("orders-old", "3", URI.create("http://other:80")))
                 .map(registry::register)
                 .forEach(resources::add);
-        store.put("/services/orders/of-release-0.4.0", "http://host:80");
 
         assertThat(run("list", "/services/orders").lines())
                 .containsExactly(
