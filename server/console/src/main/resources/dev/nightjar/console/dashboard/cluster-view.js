@@ -175,8 +175,7 @@ class ClusterView extends View {
 /** Returns what any user may know of the members, in the form of Admin.DescribeCluster, plus this one's version. */
 async function listMembers(leader, signal) {
   const { members } = await call('/v3/cluster/member/list', {}, signal);
-  // Behind a load balancer, the call can reach an older member that lacks the method.
-  const local = await call('/nightjar/v1/admin/version', {}, signal).catch(() => ({}));
+  const local = await call('/nightjar/v1/admin/version', {}, signal);
   return members.map(({ ID, name, clientURLs, isLearner }) => {
     const voterRole = ID === leader ? 'LEADER' : 'VOTER';
     const version = ID === local.member_id ? local.nightjar_version : undefined;

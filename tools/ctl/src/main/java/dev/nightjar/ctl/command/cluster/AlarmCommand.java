@@ -95,7 +95,7 @@ public final class AlarmCommand extends CommandGroup {
                 .noneMatch(member -> member.getID() == id);
     }
 
-    /** Returns an empty response if the endpoint does not tell: it is etcd, etcd's proxy or an old release. */
+    /** Returns an empty response if the endpoint does not tell: it is etcd or etcd's proxy. */
     static DescribeHealthResponse health(Connection connection) {
         try {
             return connection.admin().describeHealth(DescribeHealthRequest.getDefaultInstance());

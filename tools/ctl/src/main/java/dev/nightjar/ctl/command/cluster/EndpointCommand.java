@@ -93,8 +93,8 @@ public final class EndpointCommand extends CommandGroup {
     }
 
     /**
-     * Returns the member's Nightjar version, or an empty string if the endpoint does not tell: it is etcd, etcd's proxy
-     * or an old release, or a load balancer has sent this call to another member.
+     * Returns the member's Nightjar version, or an empty string if the endpoint does not tell: it is etcd or etcd's
+     * proxy, or a load balancer has sent this call to another member.
      */
     private static String nightjarVersion(Connection connection, long memberId) {
         try {

@@ -145,7 +145,7 @@ public final class StandbyCommand extends CommandGroup {
                 case UNIMPLEMENTED ->
                     new CtlException(
                             ExitCode.ERROR,
-                            "the server is etcd or an older Nightjar; select the standby with --endpoints",
+                            "the server is etcd or etcd's proxy; select the standby with --endpoints",
                             e);
                 case PERMISSION_DENIED ->
                     new CtlException(
