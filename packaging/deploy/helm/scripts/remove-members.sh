@@ -36,10 +36,10 @@ surplus_ids() { # surplus_ids STATEFULSET SIZE
   done
 }
 
-# Prints the ordinals of the surplus voters that pass a probe, and have not been removed.
-surplus_passing() { # surplus_passing PATH
+# Prints the ordinals of the surplus voters that are live, and have not been removed.
+surplus_running() {
   for ordinal in "$VOTERS" $(seq $((VOTERS + 1)) $((INSTALLED_VOTERS - 1))); do
-    if probe "$ordinal" "$1" && ! get "$NAME-$ordinal" readyz | grep -q 'this member was removed'; then echo "$ordinal"; fi
+    if probe "$ordinal" livez && ! get "$NAME-$ordinal" readyz | grep -q 'this member was removed'; then echo "$ordinal"; fi
   done
 }
 
@@ -123,7 +123,7 @@ overdue=false
 while :; do
   if [ "$(date +%s)" -ge "$deadline" ]; then overdue=true; fi
   surplus=
-  running=$(surplus_passing livez)
+  running=$(surplus_running)
   if list_members; then
     surplus=$(surplus_ids "$NAME" "$VOTERS" && surplus_ids "$NAME-replica" "$READ_REPLICAS")
     if [ -z "$surplus" ] && { $overdue || [ -z "$running" ]; }; then
@@ -138,12 +138,9 @@ while :; do
     exit 0
   fi
   removed=false
-  # A joining member gets time to finish, because only a member that the cluster knows can be removed.
-  if $overdue || [ "$running" = "$(surplus_passing readyz)" ]; then
-    for id in $surplus; do
-      if ctl "$endpoint" member remove "$id"; then removed=true; fi
-    done
-  fi
+  for id in $surplus; do
+    if ctl "$endpoint" member remove "$id"; then removed=true; fi
+  done
   if ! $removed && $overdue; then
     finish_without_quorum \
       "Cannot remove the surplus members: the remaining members must have a quorum, and this Job needs valid credentials for them." \

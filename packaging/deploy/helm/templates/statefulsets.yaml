@@ -12,8 +12,7 @@
 {{- $voter := eq (last .) "voter" }}
 {{- $role := $voter | ternary $values $values.readReplicas }}
 {{- $persistent := and $values.persistence.enabled $role.persistence.enabled }}
-{{- /* With --reuse-values, a release of an earlier chart lacks this value. */}}
-{{- $quorumWait := $voter | ternary (hasKey $values "quorumWaitSeconds" | ternary $values.quorumWaitSeconds 3600 | int) 0 }}
+{{- $quorumWait := $voter | ternary (int $values.quorumWaitSeconds) 0 }}
 {{- /* The minimum outlasts an election, and lets pods that are deleted together see each other stopping. */}}
 {{- $stopDelay := $quorumWait | empty | ternary 0 (max 5 $values.minReadySeconds) }}
 

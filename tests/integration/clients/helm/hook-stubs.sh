@@ -1,7 +1,7 @@
 # shellcheck shell=sh disable=SC2034
 # Runs before remove-members.sh in RemoveMembersScriptTest, and replaces the members and the clock with files in the
 # working directory. STATES has the state of each installed voter: ready, empty, bootstrapping, stuck (data but no
-# quorum), silent, removed, or old (ready, and silent once removed). REMOVED has the pods that the cluster keeps out.
+# quorum), silent or removed. REMOVED has the pods that the cluster keeps out.
 set -eu
 
 NAME=n NAMESPACE=space SELECTOR=app=n DOMAIN=domain SCHEME=http INSTALLED_SCHEME=http
@@ -28,7 +28,7 @@ curl() {
       for pod in $REMOVED; do echo "nightjar_server_peer_urls{role=\"removed\",url=\"https://$pod.domain:2380\"} 1"; done
       return
       ;;
-    *:livez | ready:* | old:*) echo ok && return ;;
+    *:livez | ready:*) echo ok && return ;;
     stuck:*) return 28 ;;
     empty:*) echo "this member is empty: this member can join only a cluster that has a quorum" ;;
     bootstrapping:*) echo "this member is empty: bootstrapping the cluster" ;;
@@ -39,12 +39,11 @@ curl() {
 
 ctl() {
   if [ "$3" = list ]; then
-    grep -l -x -e ready -e old n-* | sed 's|n-\(.*\)|\1, started, &, https://&.domain:2380, , false|'
+    grep -l -x ready n-* | sed 's|n-\(.*\)|\1, started, &, https://&.domain:2380, , false|'
   elif [ "$3" = add ]; then
     echo "Added $4 $5 $6."
   else
-    if grep -q old "n-$4"; then echo silent; else echo removed; fi >state
-    mv state "n-$4"
+    echo removed >"n-$4"
     echo "Removed $4 at $(date) s."
   fi
 }

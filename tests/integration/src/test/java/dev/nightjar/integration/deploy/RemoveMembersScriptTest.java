@@ -25,7 +25,7 @@ class RemoveMembersScriptTest {
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
         ready ready ready    | 1 | ''                                   | 0 | no surplus members.*Ended at 1 s
-        ready old old        | 1 | ''                                   | 0 | no surplus members.*Ended at 1 s
+        ready ready empty    | 1 | ''                                   | 0 | Removed 1 at 0 s.*Ended at 30 s
         ready ready removed  | 2 | ''                                   | 0 | Ended at 0 s
         stuck stuck removed  | 3 | ''                                   | 0 | deletes no voter
         empty empty empty    | 2 | ''                                   | 0 | delete pods --selector
