@@ -5,6 +5,7 @@
 package dev.nightjar.ctl.connection;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.Bytes;
 import dev.nightjar.cli.text.RawText;
 
 /**
@@ -43,13 +44,7 @@ public record KeyRange(ByteString key, ByteString end) {
 
     /** Returns the exclusive end of the range of keys with the given prefix. */
     public static ByteString prefixEnd(ByteString prefix) {
-        byte[] prefixEnd = prefix.toByteArray();
-        for (int i = prefixEnd.length - 1; i >= 0; i--) {
-            if (prefixEnd[i] != (byte) 0xff) {
-                prefixEnd[i]++;
-                return ByteString.copyFrom(prefixEnd, 0, i + 1);
-            }
-        }
-        return NO_END;
+        var range = dev.nightjar.KeyRange.prefix(Bytes.of(prefix.toByteArray()));
+        return ByteString.copyFrom(range.end().toByteArray());
     }
 }

@@ -61,10 +61,7 @@ final class Selection {
     Subscription subscription(List<String> keys) {
         patterns.forEach(Selection::parse);
         Subscription subscription = Subscription.of(
-                ranges(keys).stream()
-                        .map(range ->
-                                new dev.nightjar.KeyRange(JavaClient.bytes(range.key()), JavaClient.bytes(range.end())))
-                        .toList(),
+                ranges(keys).stream().map(JavaClient::keyRange).toList(),
                 patterns.stream()
                         .map(pattern -> JavaClient.bytes(RawText.bytes(pattern)))
                         .toList());
