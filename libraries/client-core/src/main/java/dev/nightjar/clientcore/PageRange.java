@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * only the prefix that the keys of the last two pages have shared, and that prefix is shortened when it has no more
  * keys. One page would not do: if the caller skips folders, each page is within a different one.
  */
-public final class PageRange {
+final class PageRange {
     /** etcd counts this many keys in a few milliseconds. */
     private static final long CHEAP_COUNT = 20_000;
 
@@ -44,16 +44,17 @@ public final class PageRange {
     }
 
     /** Returns the first page of a range, whose bounds are as in etcd's requests. */
-    public static PageRange of(ByteString key, ByteString rangeEnd) {
+    static PageRange of(ByteString key, ByteString rangeEnd) {
         return new PageRange(key, rangeEnd, 0, 1, ByteString.EMPTY);
     }
 
-    public ByteString key() {
+    ByteString key() {
         return key;
     }
 
     /** Returns this page from a key on that is not below {@link #key}, or null if that is beyond the range. */
-    public @Nullable PageRange from(ByteString first) {
+    @Nullable
+    PageRange from(ByteString first) {
         return isInRange(first)
                 ? new PageRange(first, rangeEnd, Math.min(prefixLength, first.size()), step, earlier)
                 : null;
@@ -65,7 +66,7 @@ public final class PageRange {
     }
 
     /** Returns the end to request, which is never beyond the end of the range. */
-    public ByteString end() {
+    ByteString end() {
         int length = prefixLength;
         while (length > 0 && key.byteAt(length - 1) == (byte) 0xff) {
             length--;
@@ -79,16 +80,11 @@ public final class PageRange {
         return isInRange(end) ? end : rangeEnd;
     }
 
-    /**
-     * Returns the page after this one, or null at the end of the range. That page may turn out to be empty.
-     *
-     * @param skippedBytes the length of the namespace prefix, which the keys of the response include but the bounds of
-     *     this range do not
-     */
-    public @Nullable PageRange next(RangeResponse response, int skippedBytes) {
-        ByteString first = response.getKvsCount() == 0
-                ? earlier
-                : response.getKvs(0).getKey().substring(skippedBytes);
+    /** Returns the page after this one, or null at the end of the range. That page may turn out to be empty. */
+    @Nullable
+    PageRange next(RangeResponse response) {
+        ByteString first =
+                response.getKvsCount() == 0 ? earlier : response.getKvs(0).getKey();
         if (!response.getMore()) {
             ByteString end = end();
             int nextStep = response.getKvsCount() == 0 ? 2 * step : 1;
@@ -97,7 +93,7 @@ public final class PageRange {
                     : new PageRange(
                             end, rangeEnd, Math.max(0, Math.min(prefixLength, end.size()) - nextStep), nextStep, first);
         }
-        ByteString last = response.getKvs(response.getKvsCount() - 1).getKey().substring(skippedBytes);
+        ByteString last = response.getKvs(response.getKvsCount() - 1).getKey();
         ByteString after = last.concat(ZERO);
         int shared = Arrays.mismatch(earlier.toByteArray(), after.toByteArray());
         return new PageRange(

@@ -69,7 +69,7 @@ class PageRangeTest {
                     read.add(key);
                 }
                 counted += matching.size();
-                page = page.next(response.build(), 0);
+                page = page.next(response.build());
             }
 
             int pages = expected.size() / LIMIT;

@@ -61,12 +61,8 @@ final class Messages {
         return new Messages(namespace.concat(ByteString.copyFromUtf8(prefix)));
     }
 
-    int namespaceBytes() {
-        return namespace.size();
-    }
-
     /** An empty key stays empty, so that the server rejects it in every namespace. */
-    private ByteString key(Bytes key) {
+    ByteString key(Bytes key) {
         return key.isEmpty() ? ByteString.EMPTY : namespace.concat(wrap(key));
     }
 
@@ -74,7 +70,7 @@ final class Messages {
         return Selection.isUnbounded(range) ? namespaceEnd : key(range.end());
     }
 
-    private Bytes strip(ByteString key) {
+    Bytes strip(ByteString key) {
         return bytes(key.substring(namespace.size()));
     }
 

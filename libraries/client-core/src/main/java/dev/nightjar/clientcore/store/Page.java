@@ -5,15 +5,14 @@
 package dev.nightjar.clientcore.store;
 
 import dev.nightjar.Bytes;
-import dev.nightjar.KeyRange;
 import dev.nightjar.KeyValue;
 import dev.nightjar.Op;
 import dev.nightjar.Result;
 import dev.nightjar.Scan;
 import dev.nightjar.StoreObserver.Observation;
-import dev.nightjar.clientcore.Call;
 import dev.nightjar.clientcore.Errors;
-import dev.nightjar.clientcore.PageRange;
+import dev.nightjar.clientcore.RangePager;
+import dev.nightjar.clientcore.RangePager.RawPage;
 import dev.nightjar.clientcore.Request;
 import dev.nightjar.clientcore.Rpc;
 import dev.nightjar.clientcore.RpcException;
@@ -27,43 +26,23 @@ import java.util.NoSuchElementException;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Consecutive entries of a range, from which the rest can be read at the same revision. Immutable.
- *
- * <p>The etcd API limits the number of entries, not their size. Each limit is derived from the size of the previous
- * page, and a response that is still too large is refused and requested again with a lower limit.
- */
+/** Consecutive entries of a range, from which the rest can be read at the same revision. Immutable. */
 final class Page implements Scan {
-    private static final int TARGET_BYTES = 2 << 20;
     private static final int MAX_BYTES = 8 << 20;
     private static final int FIRST_LIMIT = 16;
-    private static final int LIMIT_FACTOR = 8;
-
-    /** Reading this many entries costs about as much as another request. */
-    private static final int SKIPPING_LIMIT = 256;
-
-    /** Lower in a heap below 128 MiB: a page is parsed and converted while the previous one is still in use. */
-    private static final long MAX_LIMIT = Math.min(8192, Call.MAX_RESPONSE_BYTES >> 13);
 
     private final Rpc rpc;
     private final Messages messages;
-    private final Op.Range read;
     private final Result.Range result;
-    private final int bytes;
 
     /** Null if this is the last page. */
-    private final @Nullable PageRange rest;
+    private final @Nullable RangePager rest;
 
-    private Page(Rpc rpc, Messages messages, Op.Range read, PageRange keys, byte[] message) {
+    private Page(Rpc rpc, Messages messages, RawPage page) {
         this.rpc = rpc;
         this.messages = messages;
-        this.read = read;
-        RangeResponse response = Rpc.parse(RangeResponse.parser(), message);
-        result = messages.result(
-                response,
-                read.revision() > 0 ? read.revision() : response.getHeader().getRevision());
-        bytes = message.length;
-        rest = keys.next(response, messages.namespaceBytes());
+        result = messages.result(page.response(), page.revision());
+        rest = page.rest();
     }
 
     static Page first(Rpc rpc, Messages messages, Op.Range read) {
@@ -75,15 +54,13 @@ final class Page implements Scan {
                     "a scan returns all entries in ascending key order, so it cannot have a limit or"
                             + " another order, or only count");
         }
-        PageRange keys = PageRange.of(
-                Messages.wrap(read.range().key()), Messages.wrap(read.range().end()));
-        return fetch(rpc, messages, read.withLimit(FIRST_LIMIT), keys);
+        return fetch(rpc, messages, new RangePager(messages.request(read), FIRST_LIMIT, MAX_BYTES));
     }
 
-    private static Page fetch(Rpc rpc, Messages messages, Op.Range read, PageRange keys) {
+    private static Page fetch(Rpc rpc, Messages messages, RangePager pager) {
         Observation observation = rpc.observers().start("scan");
         try {
-            Page page = request(rpc, messages, read, keys, observation.traceContext());
+            Page page = new Page(rpc, messages, read(rpc, pager, observation.traceContext()));
             observation.end(null);
             return page;
         } catch (RuntimeException | Error e) {
@@ -92,34 +69,21 @@ final class Page implements Scan {
         }
     }
 
-    private static Page request(
-            Rpc rpc, Messages messages, Op.Range read, PageRange keys, Map<String, String> traceContext) {
-        boolean requireLeader = rpc.router().failsOver() && !read.serializable();
-        Request request = Request.of(KVGrpc.getRangeMethod(), messages.request(read), Request.Kind.PAGE, requireLeader)
-                .withTraceContext(traceContext);
+    private static RawPage read(Rpc rpc, RangePager pager, Map<String, String> traceContext) {
+        boolean requireLeader = rpc.router().failsOver() && !pager.isSerializable();
         try {
-            return new Page(
-                    rpc,
-                    messages,
-                    read,
-                    keys,
-                    rpc.await(request.withMaxResponseBytes(read.limit() > 1 ? MAX_BYTES : Call.MAX_RESPONSE_BYTES))
-                            .message());
+            return pager.read((range, maxBytes) -> {
+                Request request = Request.of(KVGrpc.getRangeMethod(), range, Request.Kind.PAGE, requireLeader)
+                        .withTraceContext(traceContext)
+                        .withMaxResponseBytes(maxBytes);
+                return Rpc.parse(RangeResponse.parser(), rpc.await(request).message());
+            });
         } catch (RpcException e) {
-            if (read.serializable() && Errors.FUTURE_REVISION.equals(e.getMessage())) {
+            if (pager.isSerializable() && Errors.FUTURE_REVISION.equals(e.getMessage())) {
                 // The client may have failed over to a member that lags.
-                return request(
-                        rpc,
-                        messages,
-                        new Op.Range(
-                                read.range(), read.revision(), read.limit(), read.sort(), false, read.content(), false),
-                        keys,
-                        traceContext);
+                return read(rpc, pager.linearizable(), traceContext);
             }
-            if (read.limit() == 1 || !Errors.isResponseTooLarge(e.status())) {
-                throw rpc.convert(e);
-            }
-            return request(rpc, messages, read.withLimit(Math.max(1, read.limit() / LIMIT_FACTOR)), keys, traceContext);
+            throw rpc.convert(e);
         }
     }
 
@@ -127,34 +91,19 @@ final class Page implements Scan {
         return result.entries();
     }
 
-    private boolean hasNext() {
-        return rest != null;
-    }
-
     /** Reads the next page that may have selected keys, or returns null at the end. */
     @Nullable
     Page next(Selection selection) {
-        Bytes from = rest == null ? null : selection.seek(Messages.bytes(rest.key()));
-        PageRange keys = rest == null || from == null ? null : rest.from(Messages.wrap(from));
-        if (keys == null) {
+        Bytes from = rest == null ? null : selection.seek(messages.strip(rest.position()));
+        RangePager pager = rest == null || from == null ? null : rest.skipTo(messages.key(from));
+        if (pager == null) {
             return null;
         }
         // If the second half of this page could have been skipped, a longer page would mostly be wasted as well.
-        boolean wasted = !entries().isEmpty()
+        boolean wasted = result.more()
                 && Objects.equals(
                         from, selection.seek(entries().get(entries().size() / 2).key()));
-        return next(keys, wasted ? SKIPPING_LIMIT : MAX_LIMIT);
-    }
-
-    /** Reads the next page, which may be empty. */
-    private Page next(PageRange keys, long maxLimit) {
-        long size = entries().size();
-        long limit = result.more()
-                ? Math.max(1, Math.min(size * TARGET_BYTES / bytes, Math.min(size * LIMIT_FACTOR, maxLimit)))
-                : read.limit();
-        var range = new KeyRange(Messages.bytes(keys.key()), Messages.bytes(keys.end()));
-        var next = new Op.Range(range, revision(), limit, read.sort(), false, read.content(), read.serializable());
-        return fetch(rpc, messages, next, keys);
+        return fetch(rpc, messages, wasted ? pager.atMost(RangePager.KEYS_PER_ROUND_TRIP) : pager);
     }
 
     @Override
@@ -171,8 +120,8 @@ final class Page implements Scan {
 
             @Override
             public boolean hasNext() {
-                while (!remaining.hasNext() && page.hasNext()) {
-                    page = page.next(Objects.requireNonNull(page.rest), MAX_LIMIT);
+                while (!remaining.hasNext() && page.rest != null) {
+                    page = fetch(rpc, messages, page.rest);
                     remaining = page.entries().iterator();
                 }
                 return remaining.hasNext();

@@ -354,6 +354,7 @@ abstract class StoreContract {
         assertThat(scan.revision()).isEqualTo(expected.revision());
         assertThat(scan.stream().toList().equals(expected.entries())).isTrue();
         assertThat(store.scan(KeyRange.prefix("missing"))).isEmpty();
+        assertThat(store.withNamespace("k/a").scan(KeyRange.all())).hasSize(300);
         store.compact(later);
         assertThatThrownBy(() -> scan.forEach(entry -> {})).isInstanceOf(CompactedException.class);
         assertThatThrownBy(() -> store.scan(Op.get("k").withLimit(1))).isInstanceOf(IllegalArgumentException.class);

@@ -112,6 +112,9 @@ abstract class SubscriptionContract {
         }
         assertThat(snapshotKeys(subscribe(Subscription.pattern("nodes/*/pods/25"))))
                 .isEqualTo(expected);
+        assertThat(snapshotKeys(subscribe(store.withNamespace("nodes/"), Subscription.pattern("*/pods/25"))))
+                .map(key -> "nodes/" + key)
+                .isEqualTo(expected);
     }
 
     @Test

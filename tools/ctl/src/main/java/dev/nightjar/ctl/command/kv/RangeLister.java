@@ -5,6 +5,8 @@
 package dev.nightjar.ctl.command.kv;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.clientcore.RangePager;
+import dev.nightjar.clientcore.RangePager.RawPage;
 import dev.nightjar.ctl.connection.KeyRange;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.RangeResponse;
@@ -13,6 +15,7 @@ import dev.nightjar.proto.v1.ListEntry;
 import dev.nightjar.proto.v1.ListKeysRequest;
 import dev.nightjar.proto.v1.ListKeysResponse;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Produces the pages of {@code Keys.ListKeys} from keys-only Range requests, for a server that lacks that method. Not
@@ -25,28 +28,34 @@ final class RangeLister {
 
     private static final ByteString ZERO = ByteString.copyFrom(new byte[1]);
 
-    private final RangePager pages;
+    private final RangePager.Reader reader;
     private final int prefixLength;
     private final int depth;
 
+    /** Null after the last page. */
+    private @Nullable RangePager pager;
+
     /** Creates a lister for the prefix, start, revision and depth of a request. */
     RangeLister(RangePager.Reader reader, ListKeysRequest request) {
+        this.reader = reader;
         this.prefixLength = request.getPrefix().size();
         this.depth = request.getDepth();
-        this.pages = new RangePager(
-                reader,
+        this.pager = new RangePager(
                 RangeRequest.newBuilder()
                         .setKey(max(max(request.getPrefix(), request.getStart()), ZERO))
                         .setRangeEnd(KeyRange.prefixEnd(request.getPrefix()))
                         .setRevision(request.getRevision())
                         .setKeysOnly(true)
-                        .build());
+                        .build(),
+                RangePager.KEYS_PER_ROUND_TRIP,
+                RangeReader.MAX_PAGE_BYTES);
     }
 
     /** Returns the next page. Must not be called after a page without {@code next}. */
     ListKeysResponse nextPage() {
-        RangeResponse response = pages.next();
-        ListKeysResponse.Builder page = ListKeysResponse.newBuilder().setRevision(pages.revision());
+        RawPage read = Objects.requireNonNull(pager).read(reader);
+        RangeResponse response = read.response();
+        ListKeysResponse.Builder page = ListKeysResponse.newBuilder().setRevision(read.revision());
         ByteString start = ZERO;
         for (KeyValue kv : response.getKvsList()) {
             if (compare(kv.getKey(), start) >= 0) {
@@ -57,12 +66,13 @@ final class RangeLister {
                         : entry.getKey().concat(ZERO);
             }
         }
-        if (response.getMore()) { // a round trip's worth of keys for each entry, so the keys read follow the entries
-            pages.limit((long) page.getEntriesCount() * RangePager.KEYS_PER_ROUND_TRIP);
+        RangePager rest = read.rest();
+        if (rest != null && response.getMore()) {
+            // A round trip's worth of keys for each entry, so the keys read follow the entries.
+            rest = rest.atMost((long) page.getEntriesCount() * RangePager.KEYS_PER_ROUND_TRIP);
         }
-        pages.skipTo(start);
-        return page.setNext(Objects.requireNonNullElse(pages.position(), ByteString.EMPTY))
-                .build();
+        pager = rest == null ? null : rest.skipTo(start);
+        return page.setNext(pager == null ? ByteString.EMPTY : pager.position()).build();
     }
 
     private ListEntry entryOf(ByteString key) {

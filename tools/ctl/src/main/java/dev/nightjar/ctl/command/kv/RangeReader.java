@@ -5,6 +5,8 @@
 package dev.nightjar.ctl.command.kv;
 
 import dev.nightjar.clientcore.Errors;
+import dev.nightjar.clientcore.RangePager;
+import dev.nightjar.clientcore.RangePager.RawPage;
 import dev.nightjar.clientcore.RpcException;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.etcdserverpb.RangeRequest.SortOrder;
@@ -13,6 +15,9 @@ import dev.nightjar.proto.etcdserverpb.RangeResponse;
 
 /** Gets the result of a range request. A large range in key order is read in pages, in constant memory. */
 record RangeReader(RangePager.Reader server) {
+    /** A larger response is discarded unread. */
+    static final int MAX_PAGE_BYTES = 4 << 20;
+
     private static final int MAX_ATTEMPTS = 3;
 
     /** @throws RpcException if the server refuses */
@@ -23,7 +28,7 @@ record RangeReader(RangePager.Reader server) {
             return readAtOnce(request);
         }
         try {
-            return RangeSpool.of(server.range(request, RangePager.MAX_PAGE_BYTES));
+            return RangeSpool.of(server.range(request, MAX_PAGE_BYTES));
         } catch (RpcException e) {
             if (!Errors.isResponseTooLarge(e.status())) {
                 throw e;
@@ -31,11 +36,11 @@ record RangeReader(RangePager.Reader server) {
         }
         for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
             try {
-                return RangeSpool.of(spool -> readPages(new RangePager(server, request), request.getLimit(), spool));
+                return RangeSpool.of(spool -> readPages(request, spool));
             } catch (RpcException e) {
                 // The revision of the first page may have been compacted, or be ahead of another endpoint.
                 String error = e.status().getDescription();
-                if (request.getRevision() != 0
+                if (request.getRevision() > 0
                         || !(Errors.COMPACTED.equals(error) || Errors.FUTURE_REVISION.equals(error))) {
                     throw e;
                 }
@@ -48,11 +53,14 @@ record RangeReader(RangePager.Reader server) {
         return RangeSpool.of(server.range(request, Integer.MAX_VALUE));
     }
 
-    private static void readPages(RangePager pages, long limit, RangeSpool spool) {
-        long remaining = limit > 0 ? limit : Long.MAX_VALUE;
+    private void readPages(RangeRequest request, RangeSpool spool) {
+        RangePager pager = new RangePager(request, RangePager.KEYS_PER_ROUND_TRIP, MAX_PAGE_BYTES);
+        long remaining = request.getLimit() > 0 ? request.getLimit() : Long.MAX_VALUE;
         boolean more = false;
-        for (boolean first = true; !more && pages.position() != null; first = false) {
-            RangeResponse page = pages.next();
+        for (boolean first = true; !more && pager != null; first = false) {
+            RawPage read = pager.read(server);
+            pager = read.rest();
+            RangeResponse page = read.response();
             int wanted = (int) Math.min(remaining, page.getKvsCount());
             remaining -= wanted;
             more = wanted < page.getKvsCount();

@@ -50,7 +50,7 @@ class RangeReaderTest {
 
         RangeResponse printed = print();
 
-        assertThat(largestResponse <= RangePager.MAX_PAGE_BYTES).isEqualTo(compactionCount < 3);
+        assertThat(largestResponse <= RangeReader.MAX_PAGE_BYTES).isEqualTo(compactionCount < 3);
         assertThat(revision).isEqualTo(7 + compactionCount);
         assertThat(printed.equals(range(request.build(), Integer.MAX_VALUE))).isTrue();
     }
