@@ -12,7 +12,8 @@
 {{- $voter := eq (last .) "voter" }}
 {{- $role := $voter | ternary $values $values.readReplicas }}
 {{- $persistent := and $values.persistence.enabled $role.persistence.enabled }}
-{{- $quorumWait := $voter | ternary (int $values.quorumWaitSeconds) 0 }}
+{{- /* The stored values of a release of 0.5.0, which --reuse-values reads, lack this one. */}}
+{{- $quorumWait := $voter | ternary (hasKey $values "quorumWaitSeconds" | ternary $values.quorumWaitSeconds 3600 | int) 0 }}
 {{- /* The minimum outlasts an election, and lets pods that are deleted together see each other stopping. */}}
 {{- $stopDelay := $quorumWait | empty | ternary 0 (max 5 $values.minReadySeconds) }}
 

@@ -25,6 +25,7 @@ import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.library.dependencies.SlicesRuleDefinition;
 import dev.nightjar.mvcc.StoreWriter;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -457,10 +458,18 @@ class LayeringTest {
     }
 
     @Test
-    void uploader_decides_without_clock_randomness_environment_or_threads() {
-        determinismRule("dev.nightjar.backup")
-                .check(all.that(JavaClass.Predicates.simpleName("UploadPolicy")
-                        .or(JavaClass.Predicates.simpleName("UploadState"))));
+    void every_policy_is_pure() {
+        ArchRule rule = purityRule(".*(Policy|UploadState)(\\$.*)?|.*\\.policy\\..*");
+        rule.check(all);
+        rule.check(api);
+    }
+
+    @Test
+    void purity_rule_detects_clock_reads_and_files() {
+        JavaClasses violators = new ClassFileImporter().importClasses(ClockReader.class, FileProbe.class);
+        assertThat(purityRule(".*").evaluate(violators).getFailureReport().getDetails())
+                .anyMatch(detail -> detail.contains("nanoTime"))
+                .anyMatch(detail -> detail.contains("Files.exists"));
     }
 
     @Test
@@ -526,6 +535,31 @@ class LayeringTest {
                 .callMethodWhere(NondeterministicCalls.methodCall())
                 .orShould()
                 .callConstructorWhere(NondeterministicCalls.constructorCall());
+    }
+
+    private static ArchRule purityRule(String classNames) {
+        return noClasses()
+                .that()
+                .haveNameMatching(classNames)
+                .should()
+                .callMethodWhere(NondeterministicCalls.methodCall())
+                .orShould()
+                .callConstructorWhere(NondeterministicCalls.constructorCall())
+                .orShould()
+                .dependOnClassesThat(describe("do input, output or synchronization", LayeringTest::isImpure));
+    }
+
+    private static boolean isImpure(JavaClass type) {
+        return type.getName()
+                .matches("(org\\.slf4j|io\\.netty|java\\.nio\\.channels|java\\.util\\.concurrent(?!\\.TimeUnit))\\..*"
+                        + "|.*\\.(Files|File|FileSystem|InetAddress|Socket|Clock|InstantSource|RandomGenerator)");
+    }
+
+    private static final class FileProbe {
+        @SuppressWarnings("unused")
+        boolean exists(Path path) {
+            return Files.exists(path);
+        }
     }
 
     private static final class ClockReader {
