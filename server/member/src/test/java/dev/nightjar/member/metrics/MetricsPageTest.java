@@ -14,6 +14,7 @@ import io.prometheus.metrics.model.snapshots.SummarySnapshot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.Test;
 /** Generates {@code metrics.md} and checks that it is current. {@code -Dnightjar.write.docs=true} updates the file. */
 class MetricsPageTest {
     private static final Path PAGE = Path.of("../..", "docs", "reference", "metrics.md");
+    private static final String PLACEHOLDER_HELP = "Specific to .*; always (0|empty)\\.";
 
     @Test
     void reference_page_is_up_to_date() throws IOException {
@@ -50,8 +52,14 @@ class MetricsPageTest {
                 .forEach(family -> families.put(family.getMetadata().getOriginalName(), family));
         for (Section section : Section.values()) {
             out.append("\n## %s\n\n%s\n\n".formatted(section.title, section.introduction));
+            List<String> placeholders = new ArrayList<>();
             families.forEach((name, family) -> {
-                if (Section.of(name) == section) {
+                if (Section.of(name) != section) {
+                    return;
+                }
+                if (family.getMetadata().getHelp() instanceof String help && help.matches(PLACEHOLDER_HELP)) {
+                    placeholders.add(name);
+                } else {
                     String labels = String.join(",", metrics.registry.labelNames(name));
                     out.append("- `%s%s` (%s): %s\n"
                             .formatted(
@@ -61,6 +69,10 @@ class MetricsPageTest {
                                     family.getMetadata().getHelp()));
                 }
             });
+            if (!placeholders.isEmpty()) {
+                out.append("\nThese have no meaning in Nightjar, and are always 0 or empty:\n\n`%s`\n"
+                        .formatted(String.join("`,\n`", placeholders)));
+            }
         }
         return out.toString();
     }
