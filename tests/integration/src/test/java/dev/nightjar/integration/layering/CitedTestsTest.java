@@ -24,7 +24,7 @@ class CitedTestsTest {
     private static final Pattern CITATION = Pattern.compile("`(\\w+Test)(?:#(\\w+))?`");
 
     @ParameterizedTest
-    @ValueSource(strings = {"docs/internals/jraft.md", "docs/developing/evidence.md"})
+    @ValueSource(strings = {"docs/internals/jraft.md", "docs/developing/evidence.md", "docs/operating/guarantees.md"})
     void every_cited_test_exists(String page) throws IOException {
         List<Path> sources = new ArrayList<>();
         for (Path directory : testDirectories()) {
@@ -47,18 +47,10 @@ class CitedTestsTest {
 
     @Test
     void every_guarantee_cites_a_test() throws IOException {
-        List<String> guarantees = readWithoutLinks("docs/operating/guarantees.md")
-                .dropWhile(line -> !line.startsWith("## "))
-                .filter(line -> line.matches("- [^*].*"))
-                .map(line -> "| " + line.substring(2))
-                .toList();
-
-        assertThat(readWithoutLinks("docs/developing/evidence.md")
-                        .takeWhile(line -> !line.equals("## Fault rounds"))
-                        .filter(CITATION.asPredicate().and(line -> line.startsWith("| ")))
-                        .map(line -> line.substring(0, line.indexOf(" | "))))
+        assertThat(Files.readAllLines(ROOT.resolve("docs/operating/guarantees.md")))
+                .filteredOn(line -> line.matches("(\\| |- [^*]).*") && !line.startsWith("| Guarantee |"))
                 .isNotEmpty()
-                .containsExactlyElementsOf(guarantees);
+                .allMatch(CITATION.asPredicate(), "cites a test");
     }
 
     private static List<Path> testDirectories() throws IOException {
@@ -67,12 +59,6 @@ class CitedTestsTest {
                     .filter(Files::isDirectory)
                     .toList();
         }
-    }
-
-    private static Stream<String> readWithoutLinks(String page) throws IOException {
-        return Files.readString(ROOT.resolve(page))
-                .replaceAll("]\\([^)]*\\)", "]")
-                .lines();
     }
 
     @Test
