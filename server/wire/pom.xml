@@ -121,6 +121,8 @@
             </goals>
             <configuration>
               <includes>
+                <include>**/Bytes*.class</include>
+                <include>**/EchoHandlers*.class</include>
                 <include>**/LeakCheck.class</include>
                 <include>**/LogCapture*.class</include>
                 <include>**/Polling.class</include>

@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	service     = "/nightjar.test.Echo/"
+	service     = "/test.Echo/"
 	caseTimeout = 30 * time.Second
 	mebibyte    = 1 << 20
 )
@@ -236,7 +236,7 @@ func cancel(ctx context.Context, c *client) error {
 	}
 	inner, stop := context.WithCancel(ctx)
 	defer stop()
-	s, err := c.stream(inner, "Hang")
+	s, err := c.stream(inner, "Begin")
 	if err != nil {
 		return err
 	}
@@ -258,7 +258,7 @@ func deadline(ctx context.Context, c *client) error {
 	}
 	inner, stop := context.WithTimeout(ctx, 200*time.Millisecond)
 	defer stop()
-	s, err := c.stream(inner, "Hang")
+	s, err := c.stream(inner, "Begin")
 	if err != nil {
 		return err
 	}
@@ -338,7 +338,7 @@ func parallel(ctx context.Context, c *client) error {
 
 func unimplemented(ctx context.Context, c *client) error {
 	_, err := c.unary(ctx, "Nothing", []byte("x"))
-	if err := expectStatus(err, codes.Unimplemented, "unknown method Nothing for service nightjar.test.Echo"); err != nil {
+	if err := expectStatus(err, codes.Unimplemented, "unknown method Nothing for service test.Echo"); err != nil {
 		return err
 	}
 	var request, response []byte
@@ -380,7 +380,7 @@ func killedClient(ctx context.Context, c *client) error {
 }
 
 func hang(c *client) error {
-	s, err := c.stream(context.Background(), "Hang")
+	s, err := c.stream(context.Background(), "Begin")
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import grpc from '@grpc/grpc-js';
 
-const SERVICE = '/nightjar.test.Echo/';
+const SERVICE = '/test.Echo/';
 const TIMEOUT_MILLIS = 30_000;
 const MEBIBYTE = 1 << 20;
 const bytes = (value) => value;
@@ -110,7 +110,7 @@ const cases = {
   },
   async 'cancel'() {
     const before = await cancels();
-    const call = stream('Hang');
+    const call = stream('Begin');
     await once(call, 'data');
     const end = drain(call);
     call.cancel();
@@ -119,7 +119,7 @@ const cases = {
   },
   async 'deadline'() {
     const before = await cancels();
-    const call = stream('Hang', { deadline: Date.now() + 200 });
+    const call = stream('Begin', { deadline: Date.now() + 200 });
     await expectStatus(drain(call), grpc.status.DEADLINE_EXCEEDED);
     await awaitCancels(before);
   },
@@ -154,7 +154,7 @@ const cases = {
   },
   async 'unimplemented'() {
     await expectStatus(unary('Nothing', 'x'), grpc.status.UNIMPLEMENTED,
-      'unknown method Nothing for service nightjar.test.Echo');
+      'unknown method Nothing for service test.Echo');
     await expectStatus(unary('/nightjar.test.Other/Unary', 'x'), grpc.status.UNIMPLEMENTED,
       'unknown service nightjar.test.Other');
   },
@@ -181,7 +181,7 @@ function withTimeout(promise) {
 }
 
 if (process.argv[3] === 'hang') {
-  const call = client.makeBidiStreamRequest(SERVICE + 'Hang', bytes, bytes, new grpc.Metadata(), {});
+  const call = client.makeBidiStreamRequest(SERVICE + 'Begin', bytes, bytes, new grpc.Metadata(), {});
   call.on('data', () => console.log('hanging'));
   call.on('error', () => process.exit(1));
 } else {

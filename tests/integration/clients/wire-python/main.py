@@ -7,7 +7,7 @@ import time
 
 import grpc
 
-SERVICE = "/nightjar.test.Echo/"
+SERVICE = "/test.Echo/"
 TIMEOUT_SECONDS = 30
 MEBIBYTE = 1 << 20
 OPTIONS = [
@@ -104,7 +104,7 @@ def case_half_close_keeps_stream():
 
 def case_cancel():
     before = cancels()
-    call = open_stream("Hang")
+    call = open_stream("Begin")
     expect(next(call), b"begun")
     call.cancel()
     expect_status(lambda: next(call), grpc.StatusCode.CANCELLED)
@@ -113,7 +113,7 @@ def case_cancel():
 
 def case_deadline():
     before = cancels()
-    call = open_stream("Hang", timeout=0.2)
+    call = open_stream("Begin", timeout=0.2)
     expect_status(lambda: list(call), grpc.StatusCode.DEADLINE_EXCEEDED)
     await_cancels(before)
 
@@ -158,7 +158,7 @@ def case_unimplemented():
     expect_status(
         lambda: unary("Nothing", b"x"),
         grpc.StatusCode.UNIMPLEMENTED,
-        "unknown method Nothing for service nightjar.test.Echo",
+        "unknown method Nothing for service test.Echo",
     )
     expect_status(
         lambda: unary("/nightjar.test.Other/Unary", b"x"),
@@ -187,7 +187,7 @@ def case_killed_client():
 
 
 def hang():
-    call = open_stream("Hang", timeout=None)
+    call = open_stream("Begin", timeout=None)
     next(call)
     print("hanging", flush=True)
     next(call)

@@ -80,7 +80,7 @@ class GrpcCallTest {
     void server_stream_delivers_all_messages_in_order() {
         Iterator<byte[]> responses = ClientCalls.blockingServerStreamingCall(
                 channel, Bytes.REPEAT, CallOptions.DEFAULT, Bytes.of("2000 1000"));
-        for (int i = 1999; i >= 0; i--) {
+        for (int i = 0; i < 2000; i++) {
             byte[] message = responses.next();
             assertThat(message).hasSize(1000);
             assertThat(new String(message, 0, Integer.toString(i).length(), StandardCharsets.UTF_8))

@@ -9,11 +9,13 @@ import dev.nightjar.wire.server.WireServer;
 import io.grpc.Status;
 import io.netty.buffer.ByteBuf;
 import io.netty.handler.codec.http2.Http2Headers;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicLong;
 
-/** Raw handlers that implement the {@code test.Echo} service. */
+/** Raw handlers that implement the {@code test.Echo} service. The clients in {@code tests/integration/clients} call it too. */
 public final class EchoHandlers {
 
     /** The statuses that the handlers received in {@code onCancel}. */
@@ -23,6 +25,9 @@ public final class EchoHandlers {
     public final LinkedBlockingQueue<RawCall> calls = new LinkedBlockingQueue<>();
 
     public final List<String> events = new CopyOnWriteArrayList<>();
+
+    /** The most outbound bytes that were queued on a {@link #repeat} call. */
+    public final AtomicLong peakQueuedBytes = new AtomicLong();
 
     /** Registers all methods. */
     public WireServer.Builder addTo(WireServer.Builder builder) {
@@ -34,6 +39,9 @@ public final class EchoHandlers {
                 .addMethod("test.Echo/Fail", this::fail)
                 .addMethod("test.Echo/Throw", this::throwing)
                 .addMethod("test.Echo/Hang", this::hang)
+                .addMethod("test.Echo/Begin", this::begin)
+                .addMethod("test.Echo/Cancels", this::countCancels)
+                .addMethod("test.Echo/Metadata", this::metadata)
                 .addMethod("test.Echo/Paused", this::paused)
                 .addMethod("test.Echo/Flood", this::flood);
     }
@@ -112,31 +120,29 @@ public final class EchoHandlers {
         };
     }
 
-    /** Responds to "count size" with that many messages, respecting writability. */
+    /** Responds to "count size" with that many messages that start with their index, respecting writability. */
     public RawCall.Listener repeat(RawCall call, Http2Headers headers) {
         calls.add(call);
         return new ListenerAdapter() {
-            private int remaining;
+            private int next;
+            private int count;
             private int size;
 
             @Override
             public void onMessage(ByteBuf message) {
                 String[] words = Bytes.text(Bytes.of(message)).split(" ", 2);
-                remaining = Integer.parseInt(words[0]);
+                count = Integer.parseInt(words[0]);
                 size = Integer.parseInt(words[1]);
                 onWritable();
             }
 
             @Override
             public void onWritable() {
-                while (remaining > 0 && call.isWritable()) {
-                    remaining--;
-                    byte[] message = new byte[size];
-                    byte[] label = Bytes.of(Integer.toString(remaining));
-                    System.arraycopy(label, 0, message, 0, Math.min(size, label.length));
-                    send(call, message);
+                while (next < count && call.isWritable()) {
+                    send(call, Arrays.copyOf(Bytes.of(next++ + " "), size));
+                    peakQueuedBytes.accumulateAndGet(call.queuedBytes(), Math::max);
                 }
-                if (remaining == 0) {
+                if (next == count) {
                     call.finish(Status.OK);
                 }
             }
@@ -229,6 +235,35 @@ public final class EchoHandlers {
             @Override
             public void onCancel(Status status) {
                 cancels.add(status);
+            }
+        };
+    }
+
+    /** Like {@link #hang}, after the message "begun". */
+    private RawCall.Listener begin(RawCall call, Http2Headers headers) {
+        send(call, Bytes.of("begun"));
+        return hang(call, headers);
+    }
+
+    /** Responds with the number of {@link #cancels}. */
+    private RawCall.Listener countCancels(RawCall call, Http2Headers headers) {
+        return responding(call, Integer.toString(cancels.size()));
+    }
+
+    /** Responds with the values of two headers. */
+    private RawCall.Listener metadata(RawCall call, Http2Headers headers) {
+        String values =
+                String.join(",", headers.getAll("x-echo")) + ";" + String.join(",", headers.getAll("x-echo-bin"));
+        // Clients may join repeated headers, and pad base64.
+        return responding(call, values.replace(", ", ",").replace("=", ""));
+    }
+
+    private static RawCall.Listener responding(RawCall call, String response) {
+        return new ListenerAdapter() {
+            @Override
+            public void onMessage(ByteBuf message) {
+                send(call, Bytes.of(response));
+                call.finish(Status.OK);
             }
         };
     }

@@ -156,13 +156,13 @@ final class BackupRound implements AutoCloseable {
         switch (fault) {
             case KILL_UPLOADER -> failOver(cluster::kill);
             case PAUSE_UPLOADER -> failOver(cluster::pause);
-            case ISOLATE_UPLOADER -> failOver(this::isolate);
+            case ISOLATE_UPLOADER -> failOver(cluster::isolate);
             case DEFRAGMENT -> {
                 defragment(cluster.members());
                 failOver(cluster::kill);
             }
             case INSTALL_AFTER_KILL -> installSnapshot(cluster::kill);
-            case INSTALL_AFTER_PARTITION -> installSnapshot(this::isolate);
+            case INSTALL_AFTER_PARTITION -> installSnapshot(cluster::isolate);
             case KILL_ALL -> {
                 var _ = killAll(Duration.ZERO);
             }
@@ -182,13 +182,6 @@ final class BackupRound implements AutoCloseable {
             }
             case KILL_DURING_DELTA -> killDuringDelta();
             case KILL_DURING_BASE -> killDuringBase();
-        }
-    }
-
-    private void isolate(int member) {
-        for (int other : cluster.others(member)) {
-            cluster.cut(member, other);
-            cluster.cut(other, member);
         }
     }
 

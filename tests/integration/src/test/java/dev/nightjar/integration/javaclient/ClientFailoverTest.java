@@ -8,7 +8,7 @@ import static dev.nightjar.client.ConnectionState.CLOSED;
 import static dev.nightjar.client.ConnectionState.CONNECTED;
 import static dev.nightjar.client.ConnectionState.CONNECTING;
 import static dev.nightjar.client.ConnectionState.RECONNECTING;
-import static dev.nightjar.integration.javaclient.FaultyCluster.TIMEOUT;
+import static dev.nightjar.integration.javaclient.ClientFixture.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -30,7 +30,7 @@ import dev.nightjar.integration.driver.Cluster;
 import dev.nightjar.integration.driver.Ports;
 import dev.nightjar.integration.driver.Relay;
 import dev.nightjar.integration.driver.ServerUnderTest;
-import dev.nightjar.integration.javaclient.FaultyCluster.Fault;
+import dev.nightjar.integration.javaclient.ClientFixture.Fault;
 import dev.nightjar.proto.authpb.Permission;
 import dev.nightjar.proto.etcdserverpb.AuthDisableRequest;
 import dev.nightjar.proto.etcdserverpb.MemberRemoveRequest;
@@ -98,7 +98,7 @@ class ClientFailoverTest extends OnBothClusters {
     @Test
     void keep_alives_continue_when_the_leader_hangs() {
         int leader = cluster.members().leader();
-        int follower = FaultyCluster.next(leader);
+        int follower = ClientFixture.next(leader);
         try (Session onLeader =
                         Session.open(cluster.connectTo(leader, settings()).store(), TIMEOUT);
                 Session onFollower =
@@ -231,7 +231,7 @@ class ClientFailoverTest extends OnBothClusters {
     @Test
     void a_user_logs_in_again_on_a_discovered_member() {
         int leader = cluster.members().leader();
-        int member = FaultyCluster.next(leader);
+        int member = ClientFixture.next(leader);
         ApiClient admin = cluster.members().api(leader);
         Accounts.addRole(admin, "app", Permission.Type.READWRITE, namespace, namespace + "z");
         Accounts.addUser(admin, "app", "app");

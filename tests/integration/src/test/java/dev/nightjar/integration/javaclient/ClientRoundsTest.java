@@ -4,7 +4,7 @@
  */
 package dev.nightjar.integration.javaclient;
 
-import static dev.nightjar.integration.javaclient.FaultyCluster.TIMEOUT;
+import static dev.nightjar.integration.javaclient.ClientFixture.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.KeyRange;
@@ -12,7 +12,7 @@ import dev.nightjar.Result;
 import dev.nightjar.Store;
 import dev.nightjar.integration.driver.Await;
 import dev.nightjar.integration.driver.Seeds;
-import dev.nightjar.integration.javaclient.FaultyCluster.Fault;
+import dev.nightjar.integration.javaclient.ClientFixture.Fault;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -93,7 +93,7 @@ class ClientRoundsTest extends OnBothClusters {
         Store moving = cluster.connectTo(victim, cluster.settings().namespace(namespace))
                 .store();
         Store bystander = cluster.connectTo(
-                        FaultyCluster.next(victim), cluster.settings().namespace(namespace))
+                        ClientFixture.next(victim), cluster.settings().namespace(namespace))
                 .store();
         Store stranded =
                 cluster.connect(cluster.settings(victim).namespace(namespace)).store();

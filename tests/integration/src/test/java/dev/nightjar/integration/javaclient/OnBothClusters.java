@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 @MethodSource("deployments")
 @SuppressWarnings("NullAway.Init") // JUnit sets the fields
 abstract class OnBothClusters {
-    static FaultyCluster cluster;
+    static ClientFixture cluster;
 
     @RegisterExtension
     final TestExecutionExceptionHandler keepFiles = (_, failure) -> {
@@ -39,7 +39,7 @@ abstract class OnBothClusters {
 
     @BeforeParameterizedClassInvocation
     static void startCluster(Deployment kind) throws IOException {
-        cluster = new FaultyCluster(kind);
+        cluster = new ClientFixture(kind);
     }
 
     @AfterEach

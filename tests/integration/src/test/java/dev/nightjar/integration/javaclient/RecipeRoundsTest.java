@@ -4,7 +4,7 @@
  */
 package dev.nightjar.integration.javaclient;
 
-import static dev.nightjar.integration.javaclient.FaultyCluster.TIMEOUT;
+import static dev.nightjar.integration.javaclient.ClientFixture.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.KeyRange;
@@ -16,7 +16,7 @@ import dev.nightjar.UnavailableException;
 import dev.nightjar.client.NightjarClient;
 import dev.nightjar.integration.driver.Await;
 import dev.nightjar.integration.driver.Seeds;
-import dev.nightjar.integration.javaclient.FaultyCluster.Fault;
+import dev.nightjar.integration.javaclient.ClientFixture.Fault;
 import dev.nightjar.recipes.Codec;
 import dev.nightjar.recipes.Counter;
 import dev.nightjar.recipes.Job;
@@ -222,7 +222,7 @@ class RecipeRoundsTest extends OnBothClusters {
         List<Client> survivors = List.of(
                 start(cluster.connectTo(victim, cluster.settings().namespace(namespace))),
                 start(cluster.connectTo(
-                        FaultyCluster.next(victim), cluster.settings().namespace(namespace))));
+                        ClientFixture.next(victim), cluster.settings().namespace(namespace))));
         awaitProgress(clients);
 
         cluster.inject(fault, victim);

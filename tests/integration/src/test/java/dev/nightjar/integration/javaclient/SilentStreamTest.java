@@ -4,7 +4,7 @@
  */
 package dev.nightjar.integration.javaclient;
 
-import static dev.nightjar.integration.javaclient.FaultyCluster.TIMEOUT;
+import static dev.nightjar.integration.javaclient.ClientFixture.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.client.NightjarClient;

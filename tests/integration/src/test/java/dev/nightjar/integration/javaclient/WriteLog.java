@@ -4,7 +4,7 @@
  */
 package dev.nightjar.integration.javaclient;
 
-import static dev.nightjar.integration.javaclient.FaultyCluster.TIMEOUT;
+import static dev.nightjar.integration.javaclient.ClientFixture.TIMEOUT;
 
 import dev.nightjar.KeyValue;
 import dev.nightjar.Op;

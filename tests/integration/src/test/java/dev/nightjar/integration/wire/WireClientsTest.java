@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.wire.EventLoops;
 import dev.nightjar.wire.WireLimits;
 import dev.nightjar.wire.server.WireServer;
+import dev.nightjar.wire.testing.EchoHandlers;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -60,7 +61,7 @@ class WireClientsTest {
     }
 
     private static void assertAllCasesPass(ExternalClient client) throws Exception {
-        var echo = new EchoService();
+        var echo = new EchoHandlers();
         try (var eventLoops = EventLoops.create(2)) {
             WireServer server = echo.addTo(WireServer.builder(eventLoops))
                     .listen(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))

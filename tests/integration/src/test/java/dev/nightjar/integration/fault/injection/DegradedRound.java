@@ -11,7 +11,7 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.integration.check.History;
 import dev.nightjar.integration.driver.ApiClient;
 import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.PeerLinks;
+import dev.nightjar.integration.driver.Relay;
 import dev.nightjar.integration.driver.Seeds;
 import dev.nightjar.testkit.LocalCluster;
 import dev.nightjar.testkit.LocalMember;
@@ -198,7 +198,7 @@ final class DegradedRound {
                 long bytesPerSecond = bitsPerSecond / Byte.SIZE;
                 largeValueBytes = (int) Math.min(MAX_VALUE_BYTES, bytesPerSecond * random.nextDouble(0.5, 3));
                 transferTime = Duration.ofSeconds(largeValueBytes).dividedBy(bytesPerSecond);
-                latency = latency.plus(PeerLinks.MAX_QUEUE_DELAY);
+                latency = latency.plus(Relay.MAX_QUEUE_DELAY);
                 cluster.throttleAll(bitsPerSecond);
                 yield bitsPerSecond + " bit/s, values of " + largeValueBytes + " bytes";
             }

@@ -43,10 +43,7 @@ enum Fault {
     }),
     SHUTDOWN(failure(TestedCluster::stop)),
     PAUSE(failure(TestedCluster::pause)),
-    ISOLATED(failure((cluster, victim) -> cluster.others(victim).forEach(other -> {
-        cluster.cut(victim, other);
-        cluster.cut(other, victim);
-    }))),
+    ISOLATED(failure(TestedCluster::isolate)),
     CANNOT_RECEIVE(failure((cluster, victim) -> cluster.others(victim).forEach(from -> cluster.cut(from, victim)))),
     CANNOT_SEND(failure((cluster, victim) -> cluster.others(victim).forEach(to -> cluster.cut(victim, to)))),
     /** Partitions two members from each other; the third still reaches both. */

@@ -215,13 +215,18 @@ public final class MultiProcessCluster implements TestedCluster {
 
     @Override
     public void recover() {
+        heal();
+        cluster.startAll();
+    }
+
+    /** Removes the faults of links and disks, and resumes the paused members. */
+    public void heal() {
         cluster.links().ifPresent(PeerLinks::heal);
         for (int i = 0; i < cluster.size(); i++) {
             cluster.disk(i).ifPresent(SmallDisk::repair);
         }
-        paused.forEach(member -> cluster.server(member).resume());
+        paused.stream().map(cluster::server).filter(ServerUnderTest::isAlive).forEach(ServerUnderTest::resume);
         paused.clear();
-        cluster.startAll();
     }
 
     @Override

@@ -74,6 +74,14 @@ public interface TestedCluster {
     /** Blocks peer traffic in one direction. */
     void cut(int from, int to);
 
+    /** Cuts a member off from its peers, but not from clients. */
+    default void isolate(int member) {
+        for (int other : others(member)) {
+            cut(member, other);
+            cut(other, member);
+        }
+    }
+
     /** Delays peer traffic in one direction. */
     void delay(int from, int to, Duration delay);
 

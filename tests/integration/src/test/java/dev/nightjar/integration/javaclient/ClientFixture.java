@@ -13,10 +13,11 @@ import dev.nightjar.integration.driver.Await;
 import dev.nightjar.integration.driver.Cluster;
 import dev.nightjar.integration.driver.Deployment;
 import dev.nightjar.integration.driver.FreshServer;
-import dev.nightjar.integration.driver.PeerLinks;
 import dev.nightjar.integration.driver.ProxyProcess;
 import dev.nightjar.integration.driver.Relay;
+import dev.nightjar.integration.driver.ServerKind;
 import dev.nightjar.integration.driver.ServerUnderTest;
+import dev.nightjar.integration.fault.injection.MultiProcessCluster;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Path;
@@ -27,8 +28,11 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Three server processes, with a relay and possibly a proxy in front of each, and the Java clients of one test. Not thread-safe. */
-final class FaultyCluster implements AutoCloseable {
+/**
+ * The Java clients of one test, which reach each member of a {@link MultiProcessCluster} through a relay and possibly a
+ * proxy. Not thread-safe.
+ */
+final class ClientFixture implements AutoCloseable {
     /** Only detects hangs. Recovery normally takes less than five seconds. */
     static final Duration TIMEOUT = Duration.ofSeconds(60);
 
@@ -54,16 +58,16 @@ final class FaultyCluster implements AutoCloseable {
 
     private final Path directory;
     private final Cluster members;
+    private final MultiProcessCluster tested;
     private final List<Relay> relays;
     private final List<ProxyProcess> proxies = new ArrayList<>();
     private final List<String> endpoints = new ArrayList<>();
     private final List<Relay> dropping = new ArrayList<>();
-    private final List<ServerUnderTest> paused = new ArrayList<>();
     private final List<ServerUnderTest> stopping = new ArrayList<>();
     private final List<NightjarClient> clients = new ArrayList<>();
     private boolean keepFiles;
 
-    FaultyCluster(Deployment deployment) throws IOException {
+    ClientFixture(Deployment deployment) throws IOException {
         directory = FreshServer.newDirectory();
         members = Cluster.startWithPeerLinks(
                 deployment::newServer,
@@ -72,6 +76,7 @@ final class FaultyCluster implements AutoCloseable {
                 "--pre-vote=true",
                 "--bcrypt-cost=4",
                 "--strict-reconfig-check=false");
+        tested = new MultiProcessCluster(deployment.isEtcd() ? ServerKind.ETCD : ServerKind.NIGHTJAR, members);
         relays = servers().map(Relay::new).toList();
         for (Relay relay : relays) {
             Optional<ProxyProcess> proxy =
@@ -162,22 +167,16 @@ final class FaultyCluster implements AutoCloseable {
     void inject(Fault fault, int member) {
         ServerUnderTest server = members.server(member);
         switch (fault) {
-            case KILL -> server.kill();
+            case KILL -> tested.kill(member);
             case TERMINATE ->
                 ProcessHandle.of(server.pid()).ifPresent(process -> {
                     process.destroy(); // does not wait, because etcd stays up while it has streams
                     stopping.add(server);
                 });
-            case PAUSE -> {
-                paused.add(server);
-                server.pause();
-            }
+            case PAUSE -> tested.pause(member);
             case ISOLATE -> {
                 assumeTrue(members.links().isPresent(), "partitions need Linux");
-                for (int other = next(member); other != member; other = next(other)) {
-                    members.links().orElseThrow().cut(member, other);
-                    members.links().orElseThrow().cut(other, member);
-                }
+                tested.isolate(member);
             }
             case RESET_CONNECTIONS -> relays.get(member).resetConnections();
             case DROP_TRAFFIC -> {
@@ -189,7 +188,7 @@ final class FaultyCluster implements AutoCloseable {
                 relays.get(member).dropResponses();
             }
             case RESTART_ALL -> {
-                servers().forEach(ServerUnderTest::kill);
+                IntStream.range(0, SIZE).forEach(tested::kill);
                 heal();
             }
         }
@@ -203,9 +202,7 @@ final class FaultyCluster implements AutoCloseable {
             dropping.forEach(Relay::resetConnections);
         }
         dropping.clear();
-        members.links().ifPresent(PeerLinks::heal);
-        paused.stream().filter(ServerUnderTest::isAlive).forEach(ServerUnderTest::resume);
-        paused.clear();
+        tested.heal();
         stopping.forEach(ServerUnderTest::close);
         stopping.clear();
         List<ServerUnderTest> down =
