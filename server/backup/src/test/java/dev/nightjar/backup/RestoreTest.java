@@ -82,6 +82,21 @@ class RestoreTest extends ArchiveFixture {
     }
 
     @Test
+    @Tag("full")
+    void more_deltas_than_are_downloaded_at_once_are_restored_and_verified() throws IOException {
+        int count = 70;
+        for (int i = 0; i <= count; i++) {
+            putAndBackUp(member, Integer.toString(i));
+        }
+
+        assertThat(bases()).hasSize(1);
+        assertThat(deltas()).hasSize(count);
+        assertRestores(RestoreTarget.LATEST);
+        assertThat(restore(RestoreTarget.LATEST).verify(directory).written().hash())
+                .isNotNull();
+    }
+
+    @Test
     void base_has_history_leases_users_and_roles() throws IOException {
         commands().forEach(Runnable::run);
         backUp(member);

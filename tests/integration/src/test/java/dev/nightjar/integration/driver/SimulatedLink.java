@@ -68,7 +68,9 @@ final class SimulatedLink {
 
     /** Returns how many of the available bytes to send at once. On a throttled link, connections take turns of 10 ms. */
     synchronized int chunkBytes(int available) {
-        return bytesPerSecond == 0 ? available : Math.min(available, Math.max(PACKET_BYTES, (int) (bytesPerSecond / 100)));
+        return bytesPerSecond == 0
+                ? available
+                : Math.min(available, Math.max(PACKET_BYTES, (int) (bytesPerSecond / 100)));
     }
 
     /** Queues a chunk and returns the time at which it has been transmitted. */
@@ -77,7 +79,8 @@ final class SimulatedLink {
         if (bytesPerSecond == 0) {
             return now;
         }
-        queueEmptyAtNanos = now + Math.max(0, queueEmptyAtNanos - now) + TimeUnit.SECONDS.toNanos(bytes) / bytesPerSecond;
+        queueEmptyAtNanos =
+                now + Math.max(0, queueEmptyAtNanos - now) + TimeUnit.SECONDS.toNanos(bytes) / bytesPerSecond;
         return queueEmptyAtNanos;
     }
 }
