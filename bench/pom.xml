@@ -34,10 +34,6 @@
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>
-      <artifactId>nightjar-mvcc</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-client</artifactId>
     </dependency>
     <dependency>

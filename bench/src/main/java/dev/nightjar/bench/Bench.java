@@ -5,7 +5,6 @@
 package dev.nightjar.bench;
 
 import dev.nightjar.bench.driver.Target;
-import dev.nightjar.bench.endurance.EnduranceScenario;
 import dev.nightjar.bench.kv.GeneratorWarmUp;
 import dev.nightjar.bench.large.LargeStoreScenario;
 import dev.nightjar.bench.report.Report;
@@ -50,7 +49,7 @@ import picocli.CommandLine.Parameters;
         name = "bench/run",
         description =
                 "Runs Nightjar and etcd in turn on the same work, checks every response, and writes raw results, a report and"
-                        + " charts. Without arguments, it runs most scenarios, which takes about half an hour.",
+                        + " charts. Without arguments, it runs most scenarios, which takes about 25 minutes.",
         footer = "See bench/README.md for the scenarios and the method.")
 public final class Bench implements Callable<Integer> {
     private static final int INTERRUPTED = 130;
@@ -83,14 +82,13 @@ public final class Bench implements Callable<Integer> {
     @Option(names = "--quick", description = "Tiny sizes and times, to see that everything works.")
     private boolean quick;
 
-    @Option(names = "--full", description = "Add the largest sizes, such as ten million keys.")
+    @Option(names = "--full", description = "Add the largest sizes, such as a restart with a million keys.")
     private boolean full;
 
     @Option(
             names = "--rounds",
             paramLabel = "N",
-            description = "Rounds of each scenario. Default: 3 for everyday, start-up and background-jobs, and 1 for"
-                    + " the others or with --quick.")
+            description = "Rounds of each scenario. Default: 3 for everyday, and 1 for the others or with --quick.")
     private @Nullable Integer rounds;
 
     @Option(names = "--list", description = "List the scenarios.")
@@ -108,7 +106,7 @@ public final class Bench implements Callable<Integer> {
         this.scenarios = scenarios;
         line = new CommandLine(this);
         scenarios.stream()
-                .filter(scenario -> scenario instanceof LargeStoreScenario || scenario instanceof EnduranceScenario)
+                .filter(scenario -> scenario instanceof LargeStoreScenario)
                 .forEach(scenario -> line.addMixin(scenario.name(), scenario));
     }
 

@@ -4,20 +4,15 @@
  */
 package dev.nightjar.bench;
 
-import dev.nightjar.bench.capacity.CapacityScenario;
 import dev.nightjar.bench.client.ClientRecoveryScenario;
 import dev.nightjar.bench.client.ClientSpeedScenario;
-import dev.nightjar.bench.endurance.EnduranceScenario;
 import dev.nightjar.bench.everyday.EverydayScenario;
 import dev.nightjar.bench.everyday.SteadyEverydayScenario;
-import dev.nightjar.bench.kv.BackgroundJobsScenario;
-import dev.nightjar.bench.kv.BackupScenario;
-import dev.nightjar.bench.kv.BackupWeekScenario;
 import dev.nightjar.bench.kv.KvScenarios;
 import dev.nightjar.bench.large.LargeStoreScenario;
 import dev.nightjar.bench.recovery.FailoverScenario;
 import dev.nightjar.bench.recovery.RestartScenario;
-import dev.nightjar.bench.recovery.StartUpScenario;
+import dev.nightjar.bench.replica.ReplicaScenario;
 import dev.nightjar.bench.result.Row;
 import dev.nightjar.bench.rivals.PatternsScenario;
 import dev.nightjar.bench.rivals.RivalsScenario;
@@ -25,9 +20,6 @@ import dev.nightjar.bench.scenario.Scenario;
 import dev.nightjar.bench.standby.HarmScenario;
 import dev.nightjar.bench.standby.PromotionScenario;
 import dev.nightjar.bench.standby.StandbyScenario;
-import dev.nightjar.bench.topology.DegradedScenario;
-import dev.nightjar.bench.topology.DistanceScenario;
-import dev.nightjar.bench.topology.ReplicaScenario;
 import dev.nightjar.bench.watch.FanOutScenario;
 import dev.nightjar.bench.watch.KubernetesScenario;
 import dev.nightjar.bench.watch.SlowWatcherScenario;
@@ -43,7 +35,7 @@ final class Scenarios {
     /** Returns the scenarios in the order in which they run. */
     static List<Scenario> all() {
         List<Scenario> all = new ArrayList<>();
-        all.addAll(List.of(new EverydayScenario(), new SteadyEverydayScenario(), new StartUpScenario()));
+        all.addAll(List.of(new EverydayScenario(), new SteadyEverydayScenario()));
         all.addAll(KvScenarios.all());
         all.addAll(List.of(
                 new FanOutScenario(Row.Phase.WARM),
@@ -52,17 +44,10 @@ final class Scenarios {
                 new TenMillionScenario(),
                 new SlowWatcherScenario(),
                 new KubernetesScenario(),
-                new BackgroundJobsScenario(),
                 new RestartScenario(),
                 new FailoverScenario(),
-                new DistanceScenario(),
-                new DegradedScenario(),
-                new CapacityScenario(),
                 new LargeStoreScenario(),
-                new EnduranceScenario(),
                 new ReplicaScenario(),
-                new BackupScenario(),
-                new BackupWeekScenario(),
                 new StandbyScenario(),
                 new HarmScenario(),
                 new PromotionScenario(),

@@ -115,7 +115,7 @@ class BenchTest {
             --endpoints=host                | 2 | an endpoint must be [http[s]://]HOST:PORT
             --endpoints=host:99999          | 2 | an endpoint must be [http[s]://]HOST:PORT
             --endpoints=a:1 --endpoints=b:1 | 2 | different labels
-            --endpoints=a:1 growth          | 2 | need servers of their own
+            --endpoints=a:1 memory          | 2 | need servers of their own
             --user=root:secret              | 2 | need --endpoints
             --out=src                       | 2 | src is not empty
             --etcd=missing                  | 1 | missing is not an executable file

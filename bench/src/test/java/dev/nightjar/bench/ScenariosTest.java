@@ -8,7 +8,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.bench.capacity.CapacityScenario;
 import dev.nightjar.bench.client.ClientSpeedScenario;
 import dev.nightjar.bench.driver.Client;
 import dev.nightjar.bench.driver.Cluster;
@@ -17,13 +16,9 @@ import dev.nightjar.bench.driver.Delays;
 import dev.nightjar.bench.driver.LocalTarget;
 import dev.nightjar.bench.driver.Member;
 import dev.nightjar.bench.driver.Target;
-import dev.nightjar.bench.endurance.EnduranceScenario;
 import dev.nightjar.bench.everyday.EverydayScenario;
-import dev.nightjar.bench.kv.BackupScenario;
-import dev.nightjar.bench.kv.BackupWeekScenario;
 import dev.nightjar.bench.large.LargeStoreScenario;
 import dev.nightjar.bench.load.Load;
-import dev.nightjar.bench.recovery.StartUpScenario;
 import dev.nightjar.bench.report.Report;
 import dev.nightjar.bench.result.Metric;
 import dev.nightjar.bench.result.ResultWriter;
@@ -51,7 +46,6 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -115,15 +109,7 @@ class ScenariosTest {
     @Test
     void local_run_reports_rows_and_leaves_no_processes_or_data() throws IOException, InterruptedException {
         List<Scenario> scenarios = Scenarios.all().stream()
-                .filter(scenario -> Set.of(
-                                "renewals",
-                                "memory",
-                                "growth",
-                                "watchers",
-                                "watchers-10m",
-                                "background-jobs",
-                                "kubernetes",
-                                "restart")
+                .filter(scenario -> Set.of("memory", "watchers", "watchers-10m", "kubernetes", "restart")
                         .contains(scenario.name()))
                 .toList();
         StringWriter output = new StringWriter();
@@ -139,20 +125,16 @@ class ScenariosTest {
     }
 
     @Test
-    void everyday_and_start_up_scenarios_run_with_mutual_tls() throws IOException, InterruptedException {
+    void everyday_scenario_runs_with_mutual_tls() throws IOException, InterruptedException {
         StringWriter output = new StringWriter();
 
-        int failures = runner(output).run(List.of(new EverydayScenario(), new StartUpScenario()));
+        int failures = runner(output).run(List.of(new EverydayScenario()));
 
         assertThat(failures).as(output.toString()).isZero();
         assertThat(Results.read(directory).rows())
                 .allSatisfy(row -> assertThat(row.values()).as(row.title()).isNotEmpty())
                 .extracting(Row::title)
-                .contains(
-                        "Everyday, first 20 s, list",
-                        "Rolling restart, event",
-                        "10 s after saturation, event",
-                        "Start of two clusters, mutual TLS, until a put");
+                .contains("Everyday, first 20 s, list", "Rolling restart, event", "10 s after saturation, event");
         assertNothingIsLeft();
     }
 
@@ -172,37 +154,6 @@ class ScenariosTest {
         assertThat(directory.resolve("everyday-cluster-over-time.svg"))
                 .content()
                 .contains("Minutes");
-        assertNothingIsLeft();
-    }
-
-    @Test
-    void capacity_scenario_reports_every_dimension() throws IOException, InterruptedException {
-        StringWriter output = new StringWriter();
-
-        int failures = runner(output).run(List.of(new CapacityScenario()));
-
-        assertThat(failures).as(output.toString()).isZero();
-        assertThat(Results.read(directory).rows())
-                .extracting(Row::title)
-                .hasSize(10)
-                .contains("TLS connections in 512 MiB", "Leases with a key in 512 MiB", "Revisions in 512 MiB");
-        assertNothingIsLeft();
-    }
-
-    @Test
-    void backup_scenarios_report_the_cost_and_the_restore() throws IOException, InterruptedException {
-        StringWriter output = new StringWriter();
-
-        int failures = runner(output).run(List.of(new BackupScenario(), new BackupWeekScenario()));
-
-        assertThat(failures).as(output.toString()).isZero();
-        assertThat(Results.read(directory).rows())
-                .extracting(Row::title)
-                .contains(
-                        "No backup",
-                        "Encrypted backup, loss of throughput",
-                        "Restore of 1 MB and 1,000 changes",
-                        "Verify of 1,100 deltas");
         assertNothingIsLeft();
     }
 
@@ -242,23 +193,6 @@ class ScenariosTest {
                         "Data directory, peak",
                         "Snapshot restore",
                         "Backup restore");
-        assertNothingIsLeft();
-    }
-
-    @Test
-    void endurance_scenario_passes_its_checks_and_no_counter_grows() throws IOException, InterruptedException {
-        StringWriter output = new StringWriter();
-
-        int failures = runner(output).run(List.of(new EnduranceScenario()));
-
-        assertThat(failures).as(output.toString()).isZero();
-        // After the third sample, there are seven more cycles of history, and 56 more clients come and go.
-        assertGrowth("Store in use (MiB)", 2, 0);
-        assertGrowth("Key index (MiB)", 2, 0);
-        assertGrowth("Deleted files held (MiB)", 0, 4); // half of the quota
-        assertGrowth("Watchers", 1, 8);
-        assertGrowth("Descriptors", 1, 30);
-        assertGrowth("Threads", 1, 20 + Runtime.getRuntime().availableProcessors()); // pools start threads on demand
         assertNothingIsLeft();
     }
 
@@ -366,18 +300,6 @@ class ScenariosTest {
                 _ -> 1,
                 new ResultWriter(directory, Map.of(), Map.of(nightjar.label(), "test")),
                 new PrintWriter(output));
-    }
-
-    private void assertGrowth(String series, int maxFactor, int allowance) throws IOException {
-        List<Double> values = Results.read(directory).rows().stream()
-                .filter(row -> row.name().equals("Endurance"))
-                .map(row -> Objects.requireNonNull(
-                        Objects.requireNonNull(row.sample()).get(series)))
-                .toList();
-        assertThat(values).hasSize(10);
-        assertThat(values.getLast())
-                .as("%s: %s", series, values)
-                .isLessThanOrEqualTo(values.get(2) * maxFactor + allowance);
     }
 
     private void assertNothingIsLeft() {

@@ -24,7 +24,7 @@ import java.util.List;
 public record LocalTarget(String label, Path program, Path dataRoot) implements Target {
     public static final String NIGHTJAR = "Nightjar";
 
-    /** The largest quota that etcd recommends. The default of 2 GiB is too small for ten million keys. */
+    /** The largest quota that etcd recommends. Most scenarios never compact, so the default of 2 GiB can be too small. */
     private static final long QUOTA_BYTES = 8L << 30;
 
     @Override
@@ -89,13 +89,11 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
 
     private List<Member> configure(ClusterSpec spec, Path directory, Cgroups cgroups) throws IOException {
         int size = spec.members() + spec.replicas();
-        int[] peerPorts = new int[size];
-        String[] advertised = new String[size];
+        String[] peerUrls = new String[size];
         List<String> peers = new ArrayList<>();
         for (int i = 0; i < size; i++) {
-            peerPorts[i] = Ports.free();
-            advertised[i] = url(spec, spec.advertisedPeerPort().applyAsInt(peerPorts[i]));
-            peers.add("m" + i + "=" + advertised[i]);
+            peerUrls[i] = url(spec, Ports.free());
+            peers.add("m" + i + "=" + peerUrls[i]);
         }
         List<String> tlsFlags = spec.mutualTls() ? Certificates.INSTANCE.install(directory) : List.of();
         ChannelCredentials credentials =
@@ -109,8 +107,8 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
                     "--data-dir=" + directory.resolve("m" + i),
                     "--listen-client-urls=" + url(spec, clientPort),
                     "--advertise-client-urls=" + url(spec, clientPort),
-                    "--listen-peer-urls=" + url(spec, peerPorts[i]),
-                    "--initial-advertise-peer-urls=" + advertised[i],
+                    "--listen-peer-urls=" + peerUrls[i],
+                    "--initial-advertise-peer-urls=" + peerUrls[i],
                     "--initial-cluster=" + String.join(",", peers.subList(0, Math.max(spec.members(), i + 1))),
                     "--quota-backend-bytes=" + QUOTA_BYTES));
             if (i >= spec.members()) {
@@ -127,7 +125,7 @@ public record LocalTarget(String label, Path program, Path dataRoot) implements 
                     tool,
                     URI.create(url(spec, clientPort)),
                     credentials,
-                    advertised[i],
+                    peerUrls[i],
                     directory.resolve("m" + i)));
         }
         return members;

@@ -13,7 +13,6 @@ import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -30,8 +29,6 @@ public final class Member extends ServerProcess {
     private final ChannelCredentials credentials;
     private final String peerUrl;
 
-    private volatile URI httpUrl;
-
     /** @param tool the start of an offline command */
     Member(
             List<String> command,
@@ -42,23 +39,8 @@ public final class Member extends ServerProcess {
             Path dataDirectory) {
         super(command, clientUrl, dataDirectory);
         this.tool = List.copyOf(tool);
-        this.httpUrl = clientUrl;
         this.credentials = credentials;
         this.peerUrl = peerUrl;
-    }
-
-    /** Makes later starts serve HTTP, and with it the metrics, on a port of its own without TLS. */
-    public void useSeparateHttpPort() throws IOException {
-        httpUrl = URI.create("http://127.0.0.1:" + Ports.free());
-    }
-
-    @Override
-    public synchronized void start(String... flags) throws IOException {
-        List<String> arguments = new ArrayList<>(List.of(flags));
-        if (!httpUrl.equals(clientUrl())) {
-            arguments.addFirst("--listen-client-http-urls=" + httpUrl);
-        }
-        super.start(arguments.toArray(String[]::new));
     }
 
     /** Runs an offline command, such as a restore, under the member's memory limit, and returns its duration. */
@@ -85,11 +67,6 @@ public final class Member extends ServerProcess {
         return awaitResponse(client -> client.get(PROBE_KEY), START_TIMEOUT);
     }
 
-    /** Like {@link #awaitReady}, but waits until the member acknowledges a put. */
-    public Duration awaitPut() throws IOException, InterruptedException {
-        return awaitResponse(client -> client.put(PROBE_KEY, PROBE_KEY), START_TIMEOUT);
-    }
-
     /**
      * Like {@link #awaitReady}, for any request. All attempts share a connection, because TLS handshakes would take CPU
      * time from the starting server.
@@ -114,7 +91,7 @@ public final class Member extends ServerProcess {
 
     /** Returns the sum of all series of a Prometheus metric. */
     public double metric(String name) throws IOException {
-        try (InputStream body = httpUrl.resolve("/metrics").toURL().openStream()) {
+        try (InputStream body = clientUrl().resolve("/metrics").toURL().openStream()) {
             return new String(body.readAllBytes(), StandardCharsets.UTF_8)
                     .lines()
                     .filter(line -> line.startsWith(name + " ") || line.startsWith(name + "{"))

@@ -14,7 +14,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -32,7 +31,6 @@ public sealed class ServerProcess permits Member {
     private final Path dataDirectory;
     private final Path log;
 
-    private volatile Map<String, String> environment = Map.of();
     private @Nullable Process process;
     private long startNanos;
     private Duration earlierCpuTime = Duration.ZERO;
@@ -42,11 +40,6 @@ public sealed class ServerProcess permits Member {
         this.clientUrl = clientUrl;
         this.dataDirectory = dataDirectory;
         this.log = Path.of(dataDirectory + ".log");
-    }
-
-    /** Sets additional environment variables for later starts and commands. */
-    public void setEnvironment(Map<String, String> variables) {
-        environment = Map.copyOf(variables);
     }
 
     /** Starts the process without waiting for it. The given flags override the member's own, for this start only. */
@@ -64,7 +57,6 @@ public sealed class ServerProcess permits Member {
                 .redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()));
         builder.environment().keySet().removeIf(name -> name.startsWith("ETCD_"));
-        builder.environment().putAll(environment);
         return builder.start();
     }
 
@@ -170,11 +162,6 @@ public sealed class ServerProcess permits Member {
         return clientUrl;
     }
 
-    /** Returns what all processes of this member have logged. */
-    public String log() throws IOException {
-        return new String(Files.readAllBytes(log), StandardCharsets.UTF_8);
-    }
-
     /** Returns the directory that has the data and logs of all members, and is deleted with the cluster. */
     public Path clusterDirectory() {
         return Objects.requireNonNull(log.getParent());
@@ -222,7 +209,9 @@ public sealed class ServerProcess permits Member {
     }
 
     IOException failure(String what) throws IOException {
-        List<String> lines = log().lines().toList();
+        List<String> lines = new String(Files.readAllBytes(log), StandardCharsets.UTF_8)
+                .lines()
+                .toList();
         List<String> tail = lines.subList(Math.max(0, lines.size() - LOG_TAIL_LINES), lines.size());
         return new IOException("member " + dataDirectory.getFileName() + " " + what + "; its log ends with:\n"
                 + String.join("\n", tail));

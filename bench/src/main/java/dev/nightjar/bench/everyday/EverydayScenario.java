@@ -67,7 +67,7 @@ public final class EverydayScenario implements Scenario {
     public void run(Trial trial) throws IOException, InterruptedException {
         // The time that stands for a second of the schedule.
         Duration second = Duration.ofMillis(trial.scale().pick(20, trial.isWarmUp() ? 150 : 1_000));
-        Cluster cluster = trial.open(ClusterSpec.of(MEMBERS).withMutualTls(true));
+        Cluster cluster = trial.open(ClusterSpec.of(MEMBERS).withMutualTls());
         Balancer balancer = new Balancer(cluster);
         try (EverydayLoad load = EverydayLoad.of(cluster, balancer, trial.scale())) {
             measure(trial, "Everyday, first 20 s", cluster, () -> load.runFor(second.multipliedBy(20)));

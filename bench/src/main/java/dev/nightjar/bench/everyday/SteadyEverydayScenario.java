@@ -54,7 +54,7 @@ public final class SteadyEverydayScenario implements Scenario {
     public void run(Trial trial) throws IOException, InterruptedException {
         int samples = trial.scale().pick(6, 60);
         Duration interval = trial.scale().pick(Duration.ofMillis(200), Duration.ofSeconds(SAMPLE_SECONDS));
-        Cluster cluster = trial.open(ClusterSpec.of(EverydayScenario.MEMBERS).withMutualTls(true));
+        Cluster cluster = trial.open(ClusterSpec.of(EverydayScenario.MEMBERS).withMutualTls());
         try (EverydayLoad load = EverydayLoad.of(cluster, new Balancer(cluster), trial.scale())) {
             var timeline = new Timeline(trial, cluster, load, interval);
             EverydayScenario.measure(trial, "Everyday, first minute", cluster, () -> timeline.run(FIRST_SAMPLES));
@@ -86,7 +86,7 @@ public final class SteadyEverydayScenario implements Scenario {
                     Window window = load.runFor(interval);
                     seconds += SAMPLE_SECONDS;
                     trial.report(Row.named("Everyday cluster over time")
-                            .size(seconds, Row.Size.SECONDS)
+                            .size(seconds, "seconds")
                             .sample(sample(window, meter.stop(0))));
                     all.add(window);
                 }

@@ -25,15 +25,6 @@ record Connections(List<Client> all) {
         return new Connections(all);
     }
 
-    /** Connects to one member only. */
-    static Connections toMember(Cluster cluster, int member) throws InterruptedException {
-        List<Client> all = new ArrayList<>();
-        for (int i = 0; i < PER_MEMBER; i++) {
-            all.add(cluster.connect(member));
-        }
-        return new Connections(all);
-    }
-
     Client of(int client) {
         return all.get(client % all.size());
     }

@@ -25,7 +25,7 @@ import java.util.stream.LongStream;
  * @param prefix the start of all keys
  */
 public record Dataset(ByteString prefix, int valueBytes) {
-    public static final int DEFAULT_VALUE_BYTES = 256;
+    private static final int DEFAULT_VALUE_BYTES = 256;
 
     private static final int DIGITS = 8;
 

@@ -44,10 +44,7 @@ public final class GeneratorWarmUp implements Scenario {
         Connections connections = Connections.open(cluster, CLIENTS);
         Dataset data = new Dataset(cluster.key("data/"));
         data.fill(connections.of(0), 0, KEYS);
-        Leases leases = new Leases(connections, CLIENTS, CLIENTS);
-        Load.closedLoop(CLIENTS, leases::grant).run(leases.count());
         List<Load> loads = List.of(
-                Load.closedLoop(CLIENTS, leases::keepAlive),
                 Load.closedLoop(CLIENTS, new Puts(connections, data, KEYS)),
                 Load.closedLoop(CLIENTS, new Reads(connections, data, KEYS, 1)),
                 Load.closedLoop(CLIENTS, new Reads(connections, data, KEYS, 10)),
@@ -58,6 +55,5 @@ public final class GeneratorWarmUp implements Scenario {
                 Meter.measure(cluster, () -> load.runFor(slice));
             }
         }
-        Load.closedLoop(CLIENTS, leases::revoke).run(leases.count());
     }
 }

@@ -11,7 +11,7 @@ import dev.nightjar.bench.scenario.Scenario;
 import java.util.List;
 import java.util.Map;
 
-/** The key-value and lease scenarios. */
+/** The key-value scenarios. */
 public final class KvScenarios {
     private KvScenarios() {}
 
@@ -29,9 +29,6 @@ public final class KvScenarios {
                 new ThroughputScenario("get", Kind.GET, 100, 1, warm),
                 new ThroughputScenario("range", Kind.RANGE, 10, 1, warm),
                 new ThroughputScenario("txn", Kind.TXN, 100, 1, warm),
-                new LeaseScenario(),
-                new RenewalScenario(),
-                new MemoryScenario(),
-                new GrowthScenario());
+                new MemoryScenario());
     }
 }

@@ -8,10 +8,10 @@ import com.google.protobuf.ByteString;
 import dev.nightjar.bench.driver.Client;
 import dev.nightjar.bench.driver.Cluster;
 import dev.nightjar.bench.driver.ClusterSpec;
+import dev.nightjar.bench.driver.Delays;
 import dev.nightjar.bench.driver.Disk;
 import dev.nightjar.bench.driver.DiskIo;
 import dev.nightjar.bench.driver.Member;
-import dev.nightjar.bench.kv.BackupScenario;
 import dev.nightjar.bench.kv.Dataset;
 import dev.nightjar.bench.load.Check;
 import dev.nightjar.bench.load.Load;
@@ -288,13 +288,26 @@ final class LargeStore {
     }
 
     private void backUpAndRestore() throws IOException, InterruptedException {
-        String url = BackupScenario.newArchiveUrl(member);
+        String url = member.clusterDirectory().resolve("backup").toUri().toString();
         member.stop();
         member.start(initialCluster, "--backup-url=" + url);
         member.awaitReady();
-        withBystander("First base of a continuous backup", () -> BackupScenario.awaitBackup(cluster));
-        BackupScenario.awaitBackup(cluster);
+        withBystander("First base of a continuous backup", this::awaitBackup);
+        awaitBackup();
         restore("Backup restore", "backup", url);
+    }
+
+    /** Waits until the current revision can be restored, and checks that no upload has failed. */
+    private void awaitBackup() throws IOException, InterruptedException {
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        try (Client client = cluster.connect(0)) {
+            long revision = client.revision(cluster.key(""));
+            do {
+                Check.that(System.nanoTime() - deadline < 0, "the backup reaches revision " + revision);
+                Delays.waitFor(Duration.ofMillis(200));
+                Check.equal("number of failed uploads", 0, (long) member.metric("nightjar_backup_failures_total"));
+            } while (member.metric("nightjar_backup_revision") < revision);
+        }
     }
 
     private void restore(String name, String command, String source) throws IOException, InterruptedException {

@@ -47,7 +47,6 @@ public final class Report {
                     "Peak resident MiB, summed over all members. Less is better. The kernel can reclaim file-backed memory.",
                     List.of(Metric.RESIDENT_MIB, Metric.ANONYMOUS_MIB),
                     List.of(Metric.FILE_MIB)),
-            new Table("Limits", "The last step at which the cluster served.", List.of(), List.of(Metric.LIMIT)),
             new Table("Other results", "Less is better.", List.of(Metric.FIGURE), List.of()),
             new Table(
                     "Load generator",
@@ -94,7 +93,6 @@ public final class Report {
                 case P99_MILLIS -> line.add("p99 " + Numbers.format(value) + " ms");
                 case RESIDENT_MIB -> line.add(Numbers.format(value) + " MiB");
                 case FIGURE -> line.add(Numbers.format(value) + " " + row.figureUnit());
-                case LIMIT -> line.add(Numbers.format(value));
                 default -> {}
             }
         });
@@ -151,7 +149,7 @@ public final class Report {
             case RESIDENT_MIB, ANONYMOUS_MIB, FILE_MIB -> label + ", MiB";
             case SERVER_CPU_MICROS -> label + " of all members, µs each";
             case GENERATOR_CPU_PERCENT -> label + ", % of all cores";
-            case OPERATIONS_PER_SECOND, FIGURE, LIMIT -> unit(row, metric);
+            case OPERATIONS_PER_SECOND, FIGURE -> unit(row, metric);
         };
     }
 

@@ -4,7 +4,6 @@
  */
 package dev.nightjar.bench.report;
 
-import com.google.gson.JsonNull;
 import dev.nightjar.bench.result.Results;
 import dev.nightjar.bench.result.Row;
 import java.util.Comparator;
@@ -20,14 +19,15 @@ import java.util.stream.Stream;
 record TimeSeries(String name, List<String> targets, List<Row> rows) {
     private static final int COLUMNS = 3;
 
+    /** On a linear scale, the high latencies of a JVM that is warming up would make all later latencies look flat. */
     private static final String SPEC = """
             {"mapping": {"x": "position", "y": "value", "color": "target"},
              "layers": [{"geom": "line", "size": 0.7}],
              "theme": {"panel_grid_major_x": "blank", "strip_text": {"size": 13}, "axis_text": {"size": 11}},
              "facet": {"name": "wrap", "facets": ["series"], "ncol": %s, "scales": "free_y", "order": [1]},
              "scales": [
-               {"aesthetic": "x", "name": %s, "limits": [0, null]},
-               {"aesthetic": "y", "name": "", "trans": %s, "limits": [%s, null]},
+               {"aesthetic": "x", "name": "Minutes", "limits": [0, null]},
+               {"aesthetic": "y", "name": "", "trans": "log10", "limits": [null, null]},
                {"aesthetic": "color", "limits": %s, "values": %s}]}""";
 
     static List<TimeSeries> of(Results results) {
@@ -46,7 +46,7 @@ record TimeSeries(String name, List<String> targets, List<Row> rows) {
         text.append("Means of the second fifth (early) and the last fifth (late) of each server's samples.\n\n| |");
         targets.forEach(target -> text.append(" " + target + ", early | Late | Late ÷ early |"));
         text.append("\n|---|" + "--:|".repeat(3 * targets.size()) + "\n");
-        text.append(line("Position (" + unit() + ")", row -> Stream.of(position(row))));
+        text.append(line("Position (seconds)", row -> Stream.of(position(row))));
         for (String series : seriesNames()) {
             text.append(line(series, row -> value(row, series)));
         }
@@ -54,20 +54,14 @@ record TimeSeries(String name, List<String> targets, List<Row> rows) {
     }
 
     String chart() {
-        boolean overTime = unit().equals(Row.Size.SECONDS);
-        double scale = overTime ? 60 : 1e6;
         Plot plot = new Plot("series", "target", "position", "value");
         for (String series : seriesNames()) {
             for (Row row : rows) {
-                value(row, series).forEach(value -> plot.add(series, row.target(), position(row) / scale, value));
+                value(row, series).forEach(value -> plot.add(series, row.target(), position(row) / 60, value));
             }
         }
         int height = 120 + 180 * Math.ceilDiv(seriesNames().size(), COLUMNS);
-        // On a linear scale, the high latencies of a JVM that is warming up would make all later latencies look flat.
-        String spec = overTime
-                ? Plot.format(SPEC, COLUMNS, "Minutes", "log10", JsonNull.INSTANCE, targets, Charts.COLORS)
-                : Plot.format(SPEC, COLUMNS, "Million " + unit(), "identity", 0, targets, Charts.COLORS);
-        return plot.render(name, height, spec);
+        return plot.render(name, height, Plot.format(SPEC, COLUMNS, targets, Charts.COLORS));
     }
 
     private String line(String title, Function<Row, Stream<Double>> value) {
@@ -93,10 +87,6 @@ record TimeSeries(String name, List<String> targets, List<Row> rows) {
                 .flatMap(row -> Objects.requireNonNull(row.sample()).keySet().stream())
                 .distinct()
                 .toList();
-    }
-
-    private String unit() {
-        return Objects.requireNonNull(rows.getFirst().size()).unit();
     }
 
     private static double position(Row row) {

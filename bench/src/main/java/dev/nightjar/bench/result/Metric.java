@@ -4,7 +4,7 @@
  */
 package dev.nightjar.bench.result;
 
-/** A value that a {@link Row} can have. Less is better, except for throughput and limits. */
+/** A value that a {@link Row} can have. Less is better, except for throughput. */
 public enum Metric {
     OPERATIONS_PER_SECOND("throughput"),
     P50_MILLIS("p50"),
@@ -18,8 +18,6 @@ public enum Metric {
     RESIDENT_MIB("memory"),
     ANONYMOUS_MIB("anonymous"),
     FILE_MIB("file-backed"),
-    /** The most severe step of a sweep at which the server still served. The row's name has the unit. */
-    LIMIT("limit"),
     /** A scenario's own value, such as the time to recover. The row names its unit. */
     FIGURE("result");
 

@@ -51,10 +51,7 @@ public record Row(
     }
 
     /** A number of things, such as 1,000 "keys". */
-    public record Size(long count, String unit) {
-        /** The unit of a position in time. */
-        public static final String SECONDS = "seconds";
-    }
+    public record Size(long count, String unit) {}
 
     /** Starts a row with a short name that is unique across scenarios, such as "Put, 100 clients". */
     public static Builder named(String name) {
@@ -164,14 +161,9 @@ public record Row(
             return figure(duration.toNanos() / 1e9, "s");
         }
 
-        /** Makes the row a sample of time series, which needs a {@link #size}. */
+        /** Makes the row a sample of time series, which needs a {@link #size} in seconds. */
         public Builder sample(Map<String, Double> series) {
             sample = new LinkedHashMap<>(series);
-            return this;
-        }
-
-        public Builder limit(double value) {
-            values.put(Metric.LIMIT, value);
             return this;
         }
 

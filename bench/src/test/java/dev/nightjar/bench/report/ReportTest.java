@@ -60,10 +60,10 @@ class ReportTest {
         ResultWriter results = writer("A", "B");
         for (int round = 1; round <= 2; round++) {
             for (int i = 1; i <= 10; i++) {
-                results.add("A", Row.named("Aging").size(i, "revisions").sample(Map.of("Flat", 7.0, "Leak", 2.0 * i)));
+                results.add("A", Row.named("Aging").size(i, "seconds").sample(Map.of("Flat", 7.0, "Leak", 2.0 * i)));
             }
         }
-        results.add("B", Row.named("Aging").size(1, "revisions").sample(Map.of("Only B", 1.0)));
+        results.add("B", Row.named("Aging").size(1, "seconds").sample(Map.of("Only B", 1.0)));
 
         assertThat(Report.write(Results.read(directory), directory))
                 .content(StandardCharsets.UTF_8)
@@ -86,12 +86,12 @@ class ReportTest {
         assertThat(Report.write(Results.read(directory), directory))
                 .content(StandardCharsets.UTF_8)
                 .containsSubsequence(
-                        "## Start-up",
+                        "## Recovery",
                         "| Start, s | 2.00 (1.00–9.00) | 4.00 (3.00–5.00) | 0.50× | 3 and 2 |",
                         "## Throughput",
                         "| Put, puts/s | 200 (100–900) | n/a | n/a |")
                 .containsOnlyOnce("| Start, s");
-        assertThat(directory.resolve("start-up.svg"))
+        assertThat(directory.resolve("recovery.svg"))
                 .content(StandardCharsets.UTF_8)
                 .contains("2.0× better");
     }
@@ -139,7 +139,7 @@ class ReportTest {
     }
 
     private static Row.Builder start(int seconds) {
-        return Row.named("Start").section("Start-up").figure(seconds, "s").headline(Metric.FIGURE);
+        return Row.named("Start").section("Recovery").figure(seconds, "s").headline(Metric.FIGURE);
     }
 
     private static Row.Builder puts(long count) {

@@ -2,6 +2,6 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** A cluster that ages by millions of revisions. Start at {@link dev.nightjar.bench.endurance.EnduranceScenario}. */
+/** The cost and the capacity of read replicas. Start at {@link dev.nightjar.bench.replica.ReplicaScenario}. */
 @org.jspecify.annotations.NullMarked
-package dev.nightjar.bench.endurance;
+package dev.nightjar.bench.replica;

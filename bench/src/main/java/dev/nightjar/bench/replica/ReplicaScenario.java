@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.bench.topology;
+package dev.nightjar.bench.replica;
 
 import dev.nightjar.bench.driver.Client;
 import dev.nightjar.bench.driver.Cluster;

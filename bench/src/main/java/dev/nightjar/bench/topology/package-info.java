@@ -1,7 +1,0 @@
-/*
- * Copyright The Nightjar Authors.
- * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
- */
-/** Scenarios for clusters with distant members, and with read replicas. */
-@org.jspecify.annotations.NullMarked
-package dev.nightjar.bench.topology;
