@@ -393,8 +393,7 @@ public final class Uploader implements AutoCloseable {
     private Lineage lineage(long history) throws IOException {
         List<Timeline.Start> epochs = source.registries.epochs().timeline().starts();
         if (!store.times().isStarted() || epochs.isEmpty() || epochs.getLast().id() == Timeline.UNKNOWN) {
-            throw new IOException(
-                    "the backup starts when all members are connected and run a release that supports it");
+            throw new IOException("the backup starts when a leader has committed its first entry");
         }
         return new Lineage(history, epochs);
     }

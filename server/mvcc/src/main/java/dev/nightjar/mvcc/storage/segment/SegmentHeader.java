@@ -50,10 +50,7 @@ public record SegmentHeader(
     private static final long MAGIC = 0x1a0a0d4745534a4eL; // NJSEG, CR, LF, SUB
     private static final int FORMAT_VERSION = 2;
 
-    /**
-     * The format of release 0.3.0, which is written while there is no history digest, so that the member can still be
-     * downgraded.
-     */
+    /** The format of release 0.3.0, which has zeros in place of the history digest. */
     private static final int FORMAT_WITHOUT_DIGEST = 1;
 
     private static final int DIGEST = 44;
@@ -115,10 +112,7 @@ public record SegmentHeader(
 
     ByteBuffer encode() {
         ByteBuffer bytes = ByteBuffer.allocateDirect(BYTES).order(ByteOrder.LITTLE_ENDIAN);
-        bytes.putLong(MAGIC)
-                .putInt(before.digest() == 0 ? FORMAT_WITHOUT_DIGEST : FORMAT_VERSION)
-                .putInt(0)
-                .putLong(storeId);
+        bytes.putLong(MAGIC).putInt(FORMAT_VERSION).putInt(0).putLong(storeId);
         bytes.putInt(fileId).putInt(firstSequence).putInt(lastSequence).putInt((int) length);
         bytes.putInt((int) previousLength)
                 .putInt(before.digest())
