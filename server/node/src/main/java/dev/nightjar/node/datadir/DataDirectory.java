@@ -48,9 +48,16 @@ import org.slf4j.LoggerFactory;
  */
 public final class DataDirectory implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DataDirectory.class);
-    private static final Pattern VERSION = Pattern.compile("nightjar (\\d+)\n");
+
+    /**
+     * Covers all that has no version of its own: the rows of the store, the bodies of commands, and which files exist.
+     * Format 1, up to release 0.5.0, has a subset of them.
+     */
+    private static final int CURRENT_FORMAT = 2;
+
+    private static final Pattern VERSION = Pattern.compile("nightjar (\\d{1,9})\n");
     private static final Pattern FORMAT =
-            Pattern.compile("nightjar 1\ncluster ([0-9a-f]{1,16})\nmember ([0-9a-f]{1,16})\n");
+            Pattern.compile("nightjar [1-9]\\d{0,8}\ncluster ([0-9a-f]{1,16})\nmember ([0-9a-f]{1,16})\n");
     /** The number of files that a message lists. */
     private static final int MAX_NAMES_LISTED = 5;
 
@@ -95,6 +102,7 @@ public final class DataDirectory implements AutoCloseable {
         this.identity = readFormat(root);
         this.ownership = FileOwnership.acquire(root, logDirectory, identity);
         try {
+            upgradeFormat(root, identity);
             Placeholders.write(root, wal);
         } catch (IOException | RuntimeException e) {
             ownership.close();
@@ -270,9 +278,19 @@ public final class DataDirectory implements AutoCloseable {
 
     /** Durably writes the {@code format} file, which marks the directory as initialized. */
     static void writeFormat(Path root, Identity identity) throws IOException {
-        String text = "nightjar 1\ncluster " + Long.toHexString(identity.clusterId()) + "\nmember "
+        FileSystem.real().writeAtomically(root.resolve(FORMAT_FILE), formatText(identity));
+    }
+
+    /** Makes earlier releases refuse the directory, before it has anything that they would misread. */
+    private static void upgradeFormat(Path root, Identity identity) throws IOException {
+        if (!Files.readString(root.resolve(FORMAT_FILE)).equals(formatText(identity))) {
+            writeFormat(root, identity);
+        }
+    }
+
+    private static String formatText(Identity identity) {
+        return "nightjar " + CURRENT_FORMAT + "\ncluster " + Long.toHexString(identity.clusterId()) + "\nmember "
                 + identity.memberId() + "\n";
-        FileSystem.real().writeAtomically(root.resolve(FORMAT_FILE), text);
     }
 
     static Identity readFormat(Path root) throws IOException, UnusableFilesException {
@@ -280,9 +298,9 @@ public final class DataDirectory implements AutoCloseable {
         String text = Files.readString(file, StandardCharsets.ISO_8859_1);
         Matcher matcher = FORMAT.matcher(text);
         Matcher version = VERSION.matcher(text);
-        if (version.lookingAt() && !version.group(1).equals("1")) {
+        if (version.lookingAt() && Integer.parseInt(version.group(1)) > CURRENT_FORMAT) {
             throw new UnusableFilesException(
-                    file + " has format " + version.group(1) + "; this version reads format 1 only");
+                    file + " has format " + version.group(1) + "; this version reads formats up to " + CURRENT_FORMAT);
         }
         if (!matcher.matches()) {
             throw new UnusableFilesException(file + " has an unknown format: it begins with \""

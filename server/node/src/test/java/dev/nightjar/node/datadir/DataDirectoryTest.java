@@ -119,10 +119,25 @@ final class DataDirectoryTest {
     void newer_format_is_rejected_and_the_lock_released() throws Exception {
         DataDirectory.open(root(), null, FIRST).close();
         String text = Files.readString(root().resolve("member/format"));
-        Files.writeString(root().resolve("member/format"), text.replace("nightjar 1", "nightjar 2"));
-        assertRejected("has format 2; this version reads format 1 only");
+        Files.writeString(root().resolve("member/format"), text.replace("nightjar 2", "nightjar 3"));
+        assertRejected("has format 3; this version reads formats up to 2");
         Files.writeString(root().resolve("member/format"), text);
         DataDirectory.open(root(), null, FIRST).close();
+    }
+
+    @Test
+    void older_format_is_raised_by_a_server_but_not_by_a_reader() throws Exception {
+        DataDirectory.open(root(), null, FIRST).close();
+        Path file = root().resolve("member/format");
+        String current = Files.readString(file);
+        Files.writeString(file, current.replace("nightjar 2", "nightjar 1"));
+
+        OfflineDataDirectory.open(root(), null).close();
+        assertThat(Identity.read(root())).isEqualTo(FIRST);
+        assertThat(file).content().startsWith("nightjar 1\n");
+
+        DataDirectory.open(root(), null, FIRST).close();
+        assertThat(file).hasContent(current);
     }
 
     @Test

@@ -136,8 +136,9 @@ class NewerFormatTest {
                     server,
                     data.resolve("member/format"),
                     file -> new String(file, StandardCharsets.UTF_8)
-                            .replace("nightjar 1\n", "nightjar 2\n")
-                            .getBytes(StandardCharsets.UTF_8));
+                            .replace("nightjar 2\n", "nightjar 3\n")
+                            .getBytes(StandardCharsets.UTF_8),
+                    "format has format 3; this version reads formats up to 2");
             assertStartupFails(
                     server,
                     data.resolve("member/store/format"),
