@@ -4,333 +4,405 @@
  */
 package dev.nightjar.integration.upgrade;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import dev.nightjar.ctl.Ctl;
+import dev.nightjar.ctl.command.Console;
 import dev.nightjar.integration.driver.Accounts;
 import dev.nightjar.integration.driver.ApiClient;
 import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.Cluster;
-import dev.nightjar.integration.driver.Commands;
 import dev.nightjar.integration.driver.FreshServer;
-import dev.nightjar.integration.driver.NightjarProcess;
-import dev.nightjar.integration.driver.Replicas;
-import dev.nightjar.integration.driver.ServerHttp;
-import dev.nightjar.integration.driver.ServerUnderTest;
-import dev.nightjar.integration.driver.WatchCall;
-import dev.nightjar.proto.authpb.Permission;
-import dev.nightjar.proto.etcdserverpb.HashKVRequest;
-import dev.nightjar.proto.etcdserverpb.HashKVResponse;
-import dev.nightjar.proto.etcdserverpb.LeaseGrpc;
-import dev.nightjar.proto.etcdserverpb.LeaseKeepAliveRequest;
-import dev.nightjar.proto.etcdserverpb.LeaseKeepAliveResponse;
-import dev.nightjar.proto.etcdserverpb.LeaseTimeToLiveRequest;
-import dev.nightjar.proto.etcdserverpb.Member;
-import dev.nightjar.proto.etcdserverpb.MemberListRequest;
-import dev.nightjar.proto.etcdserverpb.PutRequest;
+import dev.nightjar.integration.upgrade.DataSet.Kind;
+import dev.nightjar.mvcc.HistoryDigest;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
-import dev.nightjar.proto.mvccpb.Event;
-import dev.nightjar.proto.mvccpb.KeyValue;
 import dev.nightjar.proto.v1.LogEntry;
-import io.grpc.CallOptions;
-import io.grpc.stub.ClientCalls;
+import dev.nightjar.proto.v1.PromoteStandbyRequest;
+import dev.nightjar.proto.v1.StandbyStatus;
+import dev.nightjar.proto.v1.SubscribeResponse;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
+import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
-/** Upgrades from the real releases. One class, so that only one test JVM waits for them to be built. */
-@Timeout(900)
-@Tag("operations")
+/**
+ * Opens each {@link DataSet}, and compares all that this build serves with what the release that wrote it has served. One
+ * class, because the sets share the paths of their sockets.
+ */
+@Timeout(300)
 final class UpgradeTest {
-    private static final Duration TIMEOUT = Duration.ofMinutes(2);
-    private static final long LONG_TTL_SECONDS = 3600;
-    private static final int WRITES = 70;
-    private static final List<String> FLAGS = List.of("--snapshot-count=50", "--bcrypt-cost=4");
+    /** System property: the start script of a release, whose data sets are recorded before the tests. */
+    private static final String RECORD_PROPERTY = "nightjar.integration.release";
+
+    /** Every release skips at least this many revisions after a restore. */
+    private static final long MIN_BUMP = 1_000_000;
 
     private final Path directory = FreshServer.newDirectory();
+    private final Queue<UpgradedMember> started = new ConcurrentLinkedQueue<>();
 
     UpgradeTest() throws IOException {}
 
-    @ParameterizedTest(name = "{0}, {1} members, killed: {2}, --wal-dir: {3}")
-    @CsvSource({
-        "0.3.0, 1, false, false",
-        "0.3.0, 1, true, true",
-        "0.3.0, 3, false, false",
-        "0.3.0, 3, true, false",
-        "0.4.0, 1, false, true",
-        "0.4.0, 3, true, false",
-        "0.5.0, 1, true, true",
-        "0.5.0, 3, false, false"
-    })
-    void data_directories_open(String version, int members, boolean killed, boolean walDir) {
-        List<String> flags = new ArrayList<>(FLAGS);
-        if (walDir) {
-            flags.add("--wal-dir=" + directory.resolve("log"));
-        }
-        try (Cluster cluster = start(version, members, flags)) {
-            long lease = populate(cluster.server(0));
-            List<Object> before = readState(cluster.server(0), lease);
-            List<Member> membership = members(cluster.server(0));
-            for (int member = 0; member < members; member++) {
-                if (killed) {
-                    cluster.server(member).kill();
-                } else {
-                    var _ = cluster.server(member).terminate();
-                }
-                server(cluster, member).setUpgraded(true);
+    @BeforeAll
+    static void recordIfRequested() throws IOException {
+        String program = System.getProperty(RECORD_PROPERTY, "");
+        if (!program.isEmpty()) {
+            try (ReleaseRecorder recorder = new ReleaseRecorder(Path.of(program))) {
+                recorder.recordAll();
             }
-
-            cluster.startAll();
-
-            for (int member = 0; member < members; member++) {
-                assertThat(readState(cluster.server(member), lease)).isEqualTo(before);
-            }
-            assertThat(members(cluster.server(0))).isEqualTo(membership);
-            var _ = assertWrites(cluster.server(0));
         }
+    }
+
+    @AfterEach
+    void stopAndDelete() {
+        killAll();
         FreshServer.deleteTree(directory);
     }
 
-    /** 0.3.0 writes format 1 until a store has times, also when it restores or imports etcd's data. */
-    @Test
-    void directory_that_was_initialized_but_has_never_had_a_leader_opens() throws IOException {
-        try (Cluster cluster = start("0.3.0", 2, List.of())) {
-            for (int member = 0; member < 2; member++) {
-                cluster.server(member).kill();
-                Files.move(cluster.server(member).dataDirectory(), directory.resolve("discarded" + member));
-            }
-            ServerUnderTest first = cluster.server(0);
-            first.launch();
-            first.output().await("prober detected unhealthy status", TIMEOUT);
-            first.kill();
-            assertThat(Files.readAllLines(first.dataDirectory().resolve("member/store/format")))
-                    .contains("format 1");
-
-            server(cluster, 0).setUpgraded(true);
-            server(cluster, 1).setUpgraded(true);
-            cluster.startAll();
-            long revision = cluster.api(1).put("key", "value");
-            List<LogEntry> written = cluster.api(1).log(revision);
-            first.kill();
-            first.start();
-
-            assertThat(cluster.api(0).log(revision)).isEqualTo(written).anyMatch(entry -> entry.getTimeMs() > 0);
-        }
-        FreshServer.deleteTree(directory);
+    static List<DataSet> dataDirectories() throws IOException {
+        return DataSet.all(
+                Kind.STOPPED,
+                Kind.KILLED,
+                Kind.CLUSTER_STOPPED,
+                Kind.CLUSTER_KILLED,
+                Kind.FORCED,
+                Kind.RESTORED_EXACTLY,
+                Kind.RESTORED_KILLED);
     }
 
-    @ParameterizedTest(name = "{0}, encrypted: {1}")
-    @CsvSource({"0.3.0, false, 1", "0.3.0, true, 1", "0.4.0, false, 0", "0.5.0, true, 0"})
-    void archive_is_restored_continued_and_verified(String version, boolean encrypted, int newBases)
-            throws IOException {
-        String url = directory.resolve("archive").toUri().toString();
-        List<String> key = encrypted
-                ? List.of("--backup-key-file=" + Files.writeString(directory.resolve("key"), "0123456789".repeat(5)))
-                : List.of();
-        List<String> archive = concat(key, url);
-        List<String> flags = concat(FLAGS, "--backup-url=" + url, "--backup-interval=100ms");
-        flags.addAll(key);
-        try (UpgradableServer server = new UpgradableServer(version, directory.resolve("source"), flags)) {
-            server.start();
-            awaitBackup(server, 1);
-            long lease = populate(server);
-            awaitBackup(server, assertWrites(server));
-            List<Object> before = readState(server, lease);
-            var _ = server.terminate();
-            List<Path> bases = bases();
-
-            assertThat(restore(NightjarProcess.launcherCommand(), archive, lease))
-                    .isEqualTo(before);
-            if (!encrypted) {
-                assertThat(restore(UpgradableServer.oldProgram(version), archive, lease))
-                        .isEqualTo(before);
-            }
-
-            server.setUpgraded(true);
-            server.start();
-            if (newBases > 0) {
-                server.output().await("uploaded a base backup", TIMEOUT);
-            }
-            awaitBackup(server, assertWrites(server));
-            List<Object> after = readState(server, lease);
-            var _ = server.terminate();
-
-            assertThat(bases()).containsAll(bases).hasSize(bases.size() + newBases);
-            backup(NightjarProcess.launcherCommand(), "verify", concat(archive, "--scratch-dir=" + directory));
-            assertThat(restore(NightjarProcess.launcherCommand(), archive, lease))
-                    .isEqualTo(after);
+    @ParameterizedTest
+    @MethodSource("dataDirectories")
+    void data_directories_open_accept_writes_and_restart(DataSet set) throws IOException {
+        set.unpack(directory);
+        for (int member = 0; member < set.kind().members; member++) {
+            OfflineCommands.verifyStore(store(member));
         }
-        FreshServer.deleteTree(directory);
+
+        List<UpgradedMember> members = startAll(set.kind());
+
+        for (UpgradedMember member : members) {
+            assertThat(member.contents()).containsExactlyElementsOf(set.contents());
+        }
+        assertWorksAcrossRestart(set.kind(), members.getFirst());
     }
 
-    private List<Path> bases() throws IOException {
-        try (Stream<Path> files = Files.walk(directory.resolve("archive"))) {
-            return files.filter(file -> file.toString().endsWith(".base"))
-                    .sorted()
-                    .toList();
+    static List<DataSet> logs() throws IOException {
+        return DataSet.all(Kind.STOPPED, Kind.KILLED, Kind.FORCED, Kind.RESTORED_KILLED);
+    }
+
+    @ParameterizedTest
+    @MethodSource("logs")
+    void replay_of_the_log_rebuilds_the_store_with_the_same_digest(DataSet set) throws IOException {
+        set.unpack(directory);
+        int digest = OfflineCommands.readDigest(store(0));
+        FreshServer.deleteTree(store(0));
+
+        UpgradedMember member = start(flags(set.kind()));
+
+        assertThat(member.contents()).containsExactlyElementsOf(set.contents());
+        member.close();
+        if (set.release().equals("0.3.0")) {
+            assertThat(digest).isEqualTo(HistoryDigest.NONE);
+        } else {
+            assertThat(OfflineCommands.readDigest(store(0))).isEqualTo(digest).isNotEqualTo(HistoryDigest.NONE);
         }
     }
 
-    private static void awaitBackup(ServerUnderTest server, long revision) {
-        Await.until(
-                "the backup of revision " + revision,
-                TIMEOUT,
-                () -> ServerHttp.metricSum(server.endpoint(), "nightjar_backup_revision") >= revision);
+    static List<DataSet> neverLed() throws IOException {
+        return DataSet.all(Kind.NEVER_LED);
     }
 
-    /** Restores an archive with {@code program}, and returns the state that this build serves from the result. */
-    private List<Object> restore(List<String> program, List<String> archive, long lease) throws IOException {
-        try (ServerUnderTest server = new NightjarProcess(Files.createTempDirectory(directory, "restored"), FLAGS)) {
-            backup(program, "restore", concat(archive, "--bump-revision=0", "--data-dir=" + server.dataDirectory()));
-            server.start();
-            return readState(server, lease);
+    /** The store of 0.3.0 has format 1 here, because it has no times yet. */
+    @ParameterizedTest
+    @MethodSource("neverLed")
+    void directory_that_has_never_had_a_leader_opens(DataSet set) throws IOException {
+        set.unpack(directory);
+
+        ApiClient api = startAll(set.kind()).getLast().api();
+        long revision = api.put("key", "value");
+        List<LogEntry> written = api.log(revision);
+        killAll();
+
+        assertThat(startAll(set.kind()).getFirst().api().log(revision))
+                .isEqualTo(written)
+                .anyMatch(entry -> entry.getTimeMs() > 0);
+    }
+
+    static List<DataSet> restores() throws IOException {
+        return DataSet.all(Kind.RESTORED);
+    }
+
+    @ParameterizedTest
+    @MethodSource("restores")
+    void restored_directory_starts_with_a_bumped_revision(DataSet set) throws IOException {
+        set.unpack(directory);
+
+        UpgradedMember member = start(flags(set.kind()));
+
+        assertBumped(member, set.contents());
+        assertWorksAcrossRestart(set.kind(), member);
+    }
+
+    static List<DataSet> archives() throws IOException {
+        return DataSet.all(Kind.STOPPED, Kind.KILLED, Kind.RESTORED_KILLED);
+    }
+
+    @ParameterizedTest
+    @MethodSource("archives")
+    void archive_is_restored_continued_and_verified(DataSet set) throws IOException {
+        set.unpack(directory);
+        Map<String, String> backup = MemberFlags.backup(set.kind(), directory);
+        List<Path> bases = bases();
+        int newBases = set.release().equals("0.3.0") ? 1 : 0; // that release has no digest to prove its chain
+        var _ = OfflineCommands.verifyBackup(backup, directory);
+        assertThat(restoreBackup(backup)).containsExactlyElementsOf(set.contents());
+
+        Map<String, String> flags = flags(set.kind());
+        flags.putAll(backup);
+        UpgradedMember member = start(flags);
+        Await.until("the bases", Workload.TIMEOUT, () -> bases().size() >= bases.size() + newBases);
+        Workload.awaitBackup(member.endpoint(), assertWrites(member));
+        List<String> continued = member.contents();
+        member.close();
+
+        assertThat(bases()).containsAll(bases).hasSize(bases.size() + newBases);
+        assertThat(OfflineCommands.verifyBackup(backup, directory).digest())
+                .isEqualTo(OfflineCommands.readDigest(store(0)));
+        assertThat(restoreBackup(backup)).containsExactlyElementsOf(continued);
+    }
+
+    static List<DataSet> stopped() throws IOException {
+        return DataSet.all(Kind.STOPPED);
+    }
+
+    @ParameterizedTest
+    @MethodSource("stopped")
+    void empty_member_restores_the_archive_at_start(DataSet set) throws IOException {
+        set.unpack(directory);
+        Map<String, String> flags = flagsOfEmptyMember();
+        flags.putAll(MemberFlags.backup(set.kind(), directory));
+        flags.put("backup-restore", "always");
+
+        UpgradedMember member = start(flags);
+
+        assertBumped(member, Contents.withoutHistory(set.contents()));
+        Workload.awaitBackup(member.endpoint(), assertWrites(member));
+    }
+
+    @ParameterizedTest
+    @MethodSource("stopped")
+    void snapshot_file_is_restored(DataSet set) throws IOException {
+        set.unpack(directory);
+        Map<String, String> flags = flagsOfEmptyMember();
+
+        OfflineCommands.restoreSnapshot(directory.resolve(DataSet.SNAPSHOT), flags);
+
+        assertThat(start(flags).contents()).containsExactlyElementsOf(set.contents());
+    }
+
+    @ParameterizedTest
+    @MethodSource("stopped")
+    void resume_token_continues_a_subscription(DataSet set) throws IOException {
+        set.unpack(directory);
+        UpgradedMember member = start(flags(set.kind()));
+        long revision = assertWrites(member);
+
+        SubscribeResponse response = Workload.subscribe(
+                member.root(),
+                Files.readString(directory.resolve(DataSet.RESUME_TOKEN)),
+                next -> next.hasChanges() || next.hasReset());
+
+        assertThat(response.getChanges().getEventsList())
+                .as("%s", response)
+                .extracting(event -> event.getKv().getModRevision())
+                .containsExactly(revision);
+    }
+
+    static List<DataSet> standbys() throws IOException {
+        return DataSet.all(Kind.STANDBY);
+    }
+
+    @ParameterizedTest
+    @MethodSource("standbys")
+    void standby_follows_again_and_is_promoted(DataSet set) throws IOException {
+        set.unpack(directory);
+        UpgradedMember source = start(flags(set.kind()));
+        Map<String, String> flags = MemberFlags.of(set.kind(), directory, 1);
+        flags.putAll(MemberFlags.standby(directory, source.endpoint()));
+
+        UpgradedMember standby = start(flags);
+
+        assertThat(awaitFollowing(standby).contents()).containsExactlyElementsOf(set.contents());
+        long revision = assertWrites(source);
+        assertThat(standby.root().revision()).isEqualTo(revision);
+        standby.close();
+        UpgradedMember restarted = awaitFollowing(start(flags));
+        var _ = Workload.admin(restarted.root()).promoteStandby(PromoteStandbyRequest.getDefaultInstance());
+        assertThat(assertWrites(restarted)).isEqualTo(revision + 1);
+    }
+
+    static List<DataSet> promoted() throws IOException {
+        return DataSet.all(Kind.PROMOTED);
+    }
+
+    @ParameterizedTest
+    @MethodSource("promoted")
+    void promoted_standby_still_waits_for_the_members_of_its_source(DataSet set) throws IOException {
+        set.unpack(directory);
+        // An address that accepts connections keeps the standby from detaching.
+        try (ServerSocket source = new ServerSocket(0, 0, InetAddress.ofLiteral("127.0.0.1"))) {
+            Map<String, String> flags = MemberFlags.of(set.kind(), directory, 1);
+            flags.putAll(MemberFlags.standby(directory, "127.0.0.1:" + source.getLocalPort()));
+
+            UpgradedMember member = start(flags);
+
+            assertThat(member.contents()).containsExactlyElementsOf(set.contents());
+            StandbyStatus status = Workload.standbyStatus(member.root());
+            assertThat(status.getState()).isEqualTo(StandbyStatus.State.PROMOTED);
+            assertThat(status.getWaitingForList()).contains(DataSet.SOURCE_MEMBER_URL);
+            var _ = assertWrites(member);
         }
     }
 
-    private void backup(List<String> program, String subcommand, List<String> arguments) {
-        List<String> command = concat(program, "backup", subcommand);
-        command.addAll(arguments);
-        var _ = Commands.run(directory, TIMEOUT, command);
+    static List<DataSet> exports() throws IOException {
+        return DataSet.all(Kind.EXPORT);
     }
 
-    private static List<String> concat(List<String> first, String... more) {
-        List<String> all = new ArrayList<>(first);
-        all.addAll(List.of(more));
-        return all;
+    @ParameterizedTest
+    @MethodSource("exports")
+    void export_is_imported(DataSet set) throws IOException {
+        set.unpack(directory);
+        UpgradedMember member = start(flagsOfEmptyMember());
+        String[] command = {
+            "import",
+            directory.resolve(DataSet.EXPORT).toString(),
+            "--yes",
+            "--dial-timeout=60s",
+            "--command-timeout=60s",
+            "--endpoints=" + member.endpoint()
+        };
+        ByteArrayOutputStream output = new ByteArrayOutputStream();
+        PrintStream out = new PrintStream(output, true, UTF_8);
+        Console console = new Console(
+                Map.of(), InputStream.nullInputStream(), out, out, System::nanoTime, _ -> {}, () -> null, _ -> {});
+
+        int exitCode = Ctl.run(command, console);
+
+        assertThat(exitCode).as(output.toString(UTF_8)).isZero();
+        assertThat(Contents.values(Contents.read(member.api()), "")).containsExactlyElementsOf(set.contents());
     }
 
-    private static List<Member> members(ServerUnderTest server) {
-        try (ApiClient api = new ApiClient(server.endpoint())) {
-            return Accounts.logIn(api, Accounts.ROOT)
-                    .cluster()
-                    .memberList(MemberListRequest.getDefaultInstance())
-                    .getMembersList();
+    /** Checks the permissions, the lease and a write, and that all members have the result after a kill. */
+    private void assertWorksAcrossRestart(Kind kind, UpgradedMember member) {
+        ApiClient reader = Accounts.logIn(member.api(), Workload.READER);
+        RangeRequest counter = RangeRequest.newBuilder()
+                .setKey(ByteString.copyFromUtf8(Workload.PREFIX + "counter"))
+                .build();
+        assertThat(reader.kv().range(counter).getCount()).isOne();
+        assertThatThrownBy(() -> reader.put(Workload.PREFIX, "x")).hasMessageContaining("permission denied");
+        assertThatThrownBy(() ->
+                        reader.kv().range(counter.toBuilder().setRevision(2).build()))
+                .hasMessageContaining("compacted");
+        assertThat(Workload.renewLease(member.root())).isEqualTo(Workload.LEASE_TTL_SECONDS);
+        var _ = assertWrites(member);
+        List<String> written = member.contents();
+        killAll();
+
+        for (UpgradedMember restarted : startAll(kind)) {
+            assertThat(restarted.contents()).containsExactlyElementsOf(written);
         }
     }
 
     /** Asserts that a write gets a time and an author, and returns its revision. */
-    private static long assertWrites(ServerUnderTest server) {
-        try (ApiClient api = new ApiClient(server.endpoint())) {
-            ApiClient root = Accounts.logIn(api, Accounts.ROOT);
-            long revision = root.put("later", "yes");
-            assertThat(root.log(revision)).isNotEmpty().allMatch(entry -> entry.getTimeMs() > 0 && entry.hasAuthor());
-            return revision;
+    private static long assertWrites(UpgradedMember member) {
+        ApiClient root = member.root();
+        long revision = root.put(Workload.PREFIX + "upgraded", "yes");
+        assertThat(root.log(revision)).isNotEmpty().allMatch(entry -> entry.getTimeMs() > 0 && entry.hasAuthor());
+        return revision;
+    }
+
+    private static void assertBumped(UpgradedMember member, List<String> contentsWithoutHistory) {
+        List<String> contents = member.contents();
+        long revision = member.root().revision();
+        assertThat(revision).isGreaterThan(MIN_BUMP);
+        assertThat(contents.getFirst()).startsWith("revision %d compacted %d ".formatted(revision, revision));
+        assertThat(Contents.withoutHistory(contents)).containsExactlyElementsOf(contentsWithoutHistory);
+    }
+
+    private static UpgradedMember awaitFollowing(UpgradedMember standby) {
+        Workload.awaitStandby(
+                standby.root(),
+                "the standby follows without an error",
+                status -> status.getState() == StandbyStatus.State.FOLLOWING
+                        && status.getError().isEmpty());
+        return standby;
+    }
+
+    /** Returns what a member serves that is restored from an archive. */
+    private List<String> restoreBackup(Map<String, String> backupFlags) throws IOException {
+        Map<String, String> flags = flagsOfEmptyMember();
+        OfflineCommands.restoreBackup(backupFlags, flags);
+        try (UpgradedMember member = new UpgradedMember(flags)) {
+            return member.contents();
         }
     }
 
-    /** Writes a history that is compacted at revision {@link #WRITES}, users, and a lease, whose ID it returns. */
-    private static long populate(ServerUnderTest server) {
-        try (ApiClient api = new ApiClient(server.endpoint())) {
-            for (int i = 0; i < 2 * WRITES; i++) {
-                api.put("key" + i % 10, "value".repeat(10 * i));
-            }
-            api.compact(WRITES);
-            Replicas.awaitLogTruncation(List.of(server.endpoint()));
-            var _ = api.delete("key3");
-            long lease = grantWithKey(api);
-            Accounts.addRole(api, "reader", Permission.Type.READ, "key", "kez");
-            Accounts.addUser(api, "alice", "reader");
-            var _ = Accounts.enable(api);
-            return lease;
+    private List<Path> bases() {
+        try (Stream<Path> files = Files.walk(directory.resolve(MemberFlags.ARCHIVE))) {
+            return files.filter(file -> file.toString().endsWith(".base")).toList();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
     }
 
-    /** Checks the compaction, the lease and the permissions. Returns everything else that must survive an upgrade. */
-    private static List<Object> readState(ServerUnderTest server, long lease) {
-        try (ApiClient api = new ApiClient(server.endpoint())) {
-            ApiClient root = Accounts.logIn(api, Accounts.ROOT);
-            ApiClient alice = Accounts.logIn(api, "alice");
-            assertThatThrownBy(() -> alice.put("key1", "x")).hasMessageContaining("permission denied");
-            assertThatThrownBy(() -> range(root, "key", WRITES - 1)).hasMessageContaining("compacted");
-            assertAlive(root, lease);
-            HashKVResponse hash = root.maintenance().hashKV(HashKVRequest.getDefaultInstance());
-            try (WatchCall watch = WatchCall.open(root)) {
-                watch.create(WatchCall.allKeys().setStartRevision(WRITES + 1).setPrevKv(true));
-                List<Event> history = watch.events(Math.toIntExact(root.revision() - WRITES)).stream()
-                        .flatMap(response -> response.getEventsList().stream())
-                        .toList();
-                return List.of(
-                        hash.getHeader().getRevision(),
-                        hash.getHash(),
-                        range(alice, "key", 0),
-                        range(alice, "key", WRITES),
-                        root.log(0),
-                        history);
-            }
-        }
+    private Path store(int member) {
+        return directory.resolve(MemberFlags.name(member), "member", "store");
     }
 
-    @Test
-    void member_that_is_upgraded_alone_is_refused_and_can_return() {
-        try (Cluster cluster = start("0.5.0", 3, List.of())) {
-            UpgradableServer early = server(cluster, 2);
-            var _ = early.terminate();
-            early.setUpgraded(true);
-
-            early.launch();
-
-            early.output().await("incompatible peer protocol", TIMEOUT);
-            Await.untilSuccess("a write", TIMEOUT, () -> cluster.api(0).put("key", "value"));
-            var _ = early.terminate();
-            early.setUpgraded(false);
-            early.start();
-            cluster.api(2).resetBackoff();
-            cluster.awaitConvergence();
-        }
-        FreshServer.deleteTree(directory);
+    private Map<String, String> flags(Kind kind) {
+        return MemberFlags.of(kind, directory, 0);
     }
 
-    private Cluster start(String version, int members, List<String> flags) {
-        return Cluster.start(
-                (home, all) -> new UpgradableServer(version, home, all),
-                directory,
-                members,
-                flags.toArray(String[]::new));
+    private Map<String, String> flagsOfEmptyMember() throws IOException {
+        return MemberFlags.of(Kind.RESTORED, Files.createTempDirectory(directory, "empty"), 0);
     }
 
-    private static UpgradableServer server(Cluster cluster, int member) {
-        return (UpgradableServer) cluster.server(member);
+    private UpgradedMember start(Map<String, String> flags) {
+        UpgradedMember member = new UpgradedMember(flags);
+        started.add(member);
+        return member;
     }
 
-    private static long grantWithKey(ApiClient api) {
-        long lease = api.grant(LONG_TTL_SECONDS);
-        ByteString key = ByteString.copyFromUtf8("leased");
-        var _ = api.kv().put(PutRequest.newBuilder().setKey(key).setLease(lease).build());
-        return lease;
+    /** Starts the members concurrently, because each waits for a quorum. */
+    private List<UpgradedMember> startAll(Kind kind) {
+        List<CompletableFuture<UpgradedMember>> starts = IntStream.range(0, kind.members)
+                .mapToObj(member -> CompletableFuture.supplyAsync(
+                        () -> start(MemberFlags.of(kind, directory, member)),
+                        task -> Thread.ofPlatform().daemon().start(task)))
+                .toList();
+        return starts.stream().map(CompletableFuture::join).toList();
     }
 
-    /** Asserts that a lease has its key and can be renewed. */
-    private static void assertAlive(ApiClient api, long lease) {
-        LeaseTimeToLiveRequest request =
-                LeaseTimeToLiveRequest.newBuilder().setID(lease).setKeys(true).build();
-        assertThat(api.lease().leaseTimeToLive(request).getKeysList()).hasSize(1);
-        // Unlike KeepAliveCall, this reports an election as a gRPC error, which callers can retry.
-        LeaseKeepAliveResponse renewed = ClientCalls.blockingUnaryCall(
-                api.channel(),
-                LeaseGrpc.getLeaseKeepAliveMethod(),
-                CallOptions.DEFAULT.withDeadlineAfter(ApiClient.TIMEOUT_SECONDS, TimeUnit.SECONDS),
-                LeaseKeepAliveRequest.newBuilder().setID(lease).build());
-        assertThat(renewed.getTTL()).isEqualTo(LONG_TTL_SECONDS);
-    }
-
-    private static List<KeyValue> range(ApiClient api, String prefix, long revision) {
-        ByteString key = ByteString.copyFromUtf8(prefix);
-        RangeRequest request = RangeRequest.newBuilder()
-                .setKey(key)
-                .setRangeEnd(ApiClient.prefixEnd(key))
-                .setRevision(revision)
-                .build();
-        return api.kv().range(request).getKvsList();
+    private void killAll() {
+        started.forEach(UpgradedMember::kill);
+        started.clear();
     }
 }

@@ -2,7 +2,10 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** Upgrades from earlier releases, which {@code UpgradableServer} builds from the Git history. */
+/**
+ * Opens the data that earlier releases have written. Start with {@code UpgradeTest}; {@code ReleaseRecorder} creates each
+ * {@code DataSet}.
+ */
 @NullMarked
 package dev.nightjar.integration.upgrade;
 
