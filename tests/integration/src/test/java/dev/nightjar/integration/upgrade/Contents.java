@@ -61,6 +61,10 @@ final class Contents {
                 .toList();
     }
 
+    static List<String> withoutTimes(List<String> lines) {
+        return lines.stream().map(line -> line.replaceFirst(" time \\d+", "")).toList();
+    }
+
     /** Returns the keys that start with {@code prefix}, with only their values. */
     static List<String> values(List<String> lines, String prefix) {
         return lines.stream()

@@ -28,7 +28,7 @@ record DataSet(String release, Kind kind) {
 
     /** The procedure that has left the files. {@link MemberFlags} names their directories. */
     enum Kind {
-        /** A member after a graceful stop, with both kinds of snapshots, a plain archive, a snapshot file and a resume token. */
+        /** A member after a graceful stop, with its snapshots, a plain archive and a resume token. */
         STOPPED(1),
         /** A killed member with {@code --wal-dir} and an encrypted archive. */
         KILLED(1),

@@ -78,15 +78,15 @@ final class ReleaseRecorder implements AutoCloseable {
         flags.putAll(FREQUENT_SNAPSHOTS);
         Server server = launch(Kind.STOPPED, directory, 0, flags);
         server.awaitReady();
-        Workload.awaitBackup(server.endpoint(), 1);
-        Workload.populate(server.api);
+        RecordedCalls.awaitBackup(server.endpoint(), 1);
+        RecordedCalls.populate(server.api);
         // An index snapshot stores long keys and long histories apart from its pages.
         server.api.put("k".repeat(1001), "");
         for (int i = 0; i < 20; i++) {
             server.api.put("often", "");
         }
         ApiClient root = finishAfterSnapshots(List.of(server));
-        Workload.awaitBackup(server.endpoint(), root.revision());
+        RecordedCalls.awaitBackup(server.endpoint(), root.revision());
         List<String> contents = Contents.read(root);
         try (OutputStream file = Files.newOutputStream(directory.resolve(DataSet.SNAPSHOT))) {
             Iterator<SnapshotResponse> chunks = root.maintenance().snapshot(SnapshotRequest.getDefaultInstance());
@@ -96,12 +96,12 @@ final class ReleaseRecorder implements AutoCloseable {
         }
         Files.writeString(
                 directory.resolve(DataSet.RESUME_TOKEN),
-                Workload.subscribe(root, "", SubscribeResponse::hasSynced).getResumeToken());
+                RecordedCalls.subscribe(root, "", SubscribeResponse::hasSynced).getResumeToken());
         if (set(Kind.EXPORT).isSupported()) {
             Files.writeString(
                     directory.resolve(DataSet.EXPORT),
-                    run("ctl", "export", Workload.PREFIX, "--user=root:root", "--endpoints=" + server.endpoint()));
-            save(Kind.EXPORT, Contents.values(contents, Workload.PREFIX), directory, DataSet.EXPORT);
+                    run("ctl", "export", RecordedCalls.PREFIX, "--user=root:root", "--endpoints=" + server.endpoint()));
+            save(Kind.EXPORT, Contents.values(contents, RecordedCalls.PREFIX), directory, DataSet.EXPORT);
         }
         var _ = server.terminate();
         save(Kind.STOPPED, contents, directory, "m0", MemberFlags.ARCHIVE, DataSet.SNAPSHOT, DataSet.RESUME_TOKEN);
@@ -113,10 +113,10 @@ final class ReleaseRecorder implements AutoCloseable {
         Files.writeString(directory.resolve(MemberFlags.KEY_FILE), "0123456789".repeat(5) + "\n");
         Server server = launch(Kind.KILLED, directory, 0, MemberFlags.backup(Kind.KILLED, directory));
         server.awaitReady();
-        Workload.awaitBackup(server.endpoint(), 1);
-        Workload.populate(server.api);
-        ApiClient root = Workload.finish(server.api);
-        Workload.awaitBackup(server.endpoint(), root.revision());
+        RecordedCalls.awaitBackup(server.endpoint(), 1);
+        RecordedCalls.populate(server.api);
+        ApiClient root = RecordedCalls.finish(server.api);
+        RecordedCalls.awaitBackup(server.endpoint(), root.revision());
         List<String> contents = Contents.read(root);
         server.kill();
         save(Kind.KILLED, contents, directory, "m0", MemberFlags.WAL, MemberFlags.ARCHIVE, MemberFlags.KEY_FILE);
@@ -132,8 +132,8 @@ final class ReleaseRecorder implements AutoCloseable {
         Server server = launch(Kind.RESTORED_KILLED, directory, 0, MemberFlags.backup(Kind.RESTORED_KILLED, directory));
         ApiClient root = server.awaitRoot();
         set(Kind.RESTORED).saveContents(Contents.withoutHistory(Contents.read(root)));
-        Workload.awaitBackup(server.endpoint(), root.revision());
-        Workload.awaitBackup(server.endpoint(), root.put(Workload.PREFIX + "restored", "yes"));
+        RecordedCalls.awaitBackup(server.endpoint(), root.revision());
+        RecordedCalls.awaitBackup(server.endpoint(), root.put(RecordedCalls.PREFIX + "restored", "yes"));
         List<String> contents = Contents.read(root);
         server.kill();
         save(Kind.RESTORED_KILLED, contents, directory, "m0", MemberFlags.ARCHIVE);
@@ -156,8 +156,8 @@ final class ReleaseRecorder implements AutoCloseable {
     private void recordStoppedCluster() throws IOException {
         Path directory = newDirectory();
         List<Server> members = startCluster(Kind.CLUSTER_STOPPED, directory, Map.of());
-        Workload.populate(members.getFirst().api);
-        List<String> contents = Contents.read(Workload.finish(members.getFirst().api));
+        RecordedCalls.populate(members.getFirst().api);
+        List<String> contents = Contents.read(RecordedCalls.finish(members.getFirst().api));
         members.forEach(Server::terminate);
         save(Kind.CLUSTER_STOPPED, contents, directory, "m0", "m1", "m2");
     }
@@ -166,7 +166,7 @@ final class ReleaseRecorder implements AutoCloseable {
     private Path recordKilledCluster() throws IOException {
         Path directory = newDirectory();
         List<Server> members = startCluster(Kind.CLUSTER_KILLED, directory, FREQUENT_SNAPSHOTS);
-        Workload.populate(members.getFirst().api);
+        RecordedCalls.populate(members.getFirst().api);
         List<String> contents = Contents.read(finishAfterSnapshots(members));
         members.forEach(Server::kill);
         save(Kind.CLUSTER_KILLED, contents, directory, "m0", "m1", "m2");
@@ -176,7 +176,7 @@ final class ReleaseRecorder implements AutoCloseable {
     private void recordForced(Path directory) throws IOException {
         Server server = launch(Kind.FORCED, directory, 0, Map.of("force-new-cluster", "true"));
         ApiClient root = server.awaitRoot();
-        root.put(Workload.PREFIX + "forced", "yes");
+        root.put(RecordedCalls.PREFIX + "forced", "yes");
         List<String> contents = Contents.read(root);
         server.kill();
         save(Kind.FORCED, contents, directory, "m0");
@@ -185,7 +185,7 @@ final class ReleaseRecorder implements AutoCloseable {
     private void recordNeverLed() throws IOException {
         Path directory = newDirectory();
         Server server = launch(Kind.NEVER_LED, directory, 0);
-        server.output().await("prober detected unhealthy status", Workload.TIMEOUT);
+        server.output().await("prober detected unhealthy status", RecordedCalls.TIMEOUT);
         server.kill();
         set(Kind.NEVER_LED).saveFiles(directory, List.of("m0"));
     }
@@ -195,23 +195,24 @@ final class ReleaseRecorder implements AutoCloseable {
         Files.writeString(directory.resolve(MemberFlags.PASSWORD_FILE), Accounts.ROOT);
         Server source = launch(kind, directory, 0, Map.of("advertise-client-urls", DataSet.SOURCE_MEMBER_URL));
         source.awaitReady();
-        Workload.populate(source.api);
-        ApiClient sourceRoot = Workload.finish(source.api);
+        RecordedCalls.populate(source.api);
+        ApiClient sourceRoot = RecordedCalls.finish(source.api);
         Server standby = launch(kind, directory, 1, MemberFlags.standby(directory, source.endpoint()));
         standby.awaitReady();
-        Await.untilSuccess("the copy of the users", Workload.TIMEOUT, () -> Accounts.token(standby.api, Accounts.ROOT));
+        Await.untilSuccess(
+                "the copy of the users", RecordedCalls.TIMEOUT, () -> Accounts.token(standby.api, Accounts.ROOT));
         ApiClient root = standby.awaitRoot();
-        Workload.awaitStandby(root, "FOLLOWING", status -> status.getState() == StandbyStatus.State.FOLLOWING);
-        sourceRoot.put(Workload.PREFIX + "followed", "yes");
+        RecordedCalls.awaitStandby(root, "FOLLOWING", status -> status.getState() == StandbyStatus.State.FOLLOWING);
+        sourceRoot.put(RecordedCalls.PREFIX + "followed", "yes");
         if (kind == Kind.PROMOTED) {
-            var _ = Workload.admin(root).promoteStandby(PromoteStandbyRequest.getDefaultInstance());
+            var _ = RecordedCalls.admin(root).promoteStandby(PromoteStandbyRequest.getDefaultInstance());
         }
         List<String> contents = Contents.read(root);
         var _ = standby.terminate();
         var _ = source.terminate();
 
         Server alone = launch(kind, directory, 1, MemberFlags.standby(directory, NOWHERE));
-        Workload.awaitStandby(
+        RecordedCalls.awaitStandby(
                 alone.awaitRoot(),
                 "the new address",
                 status -> status.getSource().endsWith(NOWHERE));
@@ -226,9 +227,10 @@ final class ReleaseRecorder implements AutoCloseable {
     /** Leaves the history so far in an index snapshot and a Raft snapshot, and the remaining commands in the log. */
     private static ApiClient finishAfterSnapshots(List<Server> members) {
         members.getFirst().api.put("large", "x".repeat(LARGE_VALUE_BYTES));
-        Await.until("index snapshots", Workload.TIMEOUT, () -> members.stream().allMatch(Server::hasIndexSnapshot));
+        Await.until(
+                "index snapshots", RecordedCalls.TIMEOUT, () -> members.stream().allMatch(Server::hasIndexSnapshot));
         Replicas.awaitLogTruncation(members.stream().map(Server::endpoint).toList());
-        return Workload.finish(members.getFirst().api);
+        return RecordedCalls.finish(members.getFirst().api);
     }
 
     private DataSet set(Kind kind) {
@@ -250,7 +252,7 @@ final class ReleaseRecorder implements AutoCloseable {
     private String run(String... arguments) {
         return Commands.run(
                 scratch,
-                Workload.TIMEOUT,
+                RecordedCalls.TIMEOUT,
                 Stream.concat(Stream.of(program), Stream.of(arguments)).toList());
     }
 

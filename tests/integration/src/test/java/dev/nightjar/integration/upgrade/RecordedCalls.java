@@ -31,7 +31,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 
 /** The requests that create a {@link DataSet}, and that are repeated after the upgrade. Stateless. */
-final class Workload {
+final class RecordedCalls {
     static final Duration TIMEOUT = Duration.ofMinutes(2);
 
     /** The keys that {@link #READER} may read, and that are exported and subscribed to. */
@@ -43,7 +43,7 @@ final class Workload {
 
     private static final long REVOKED_LEASE = 0xb2;
 
-    private Workload() {}
+    private RecordedCalls() {}
 
     /** Writes a partly compacted history, leases and a user. */
     static void populate(ApiClient api) {

@@ -23,10 +23,10 @@ import dev.nightjar.proto.v1.PromoteStandbyRequest;
 import dev.nightjar.proto.v1.StandbyStatus;
 import dev.nightjar.proto.v1.SubscribeResponse;
 import java.io.ByteArrayOutputStream;
+import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
-import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
@@ -45,11 +45,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Opens each {@link DataSet}, and compares all that this build serves with what the release that wrote it has served. One
- * class, because the sets share the paths of their sockets.
+ * Opens each {@link DataSet}, and compares all that this build serves with what the release that wrote it has served.
+ * One class, because the sets share the paths of their sockets.
  */
 @Timeout(300)
-final class UpgradeTest {
+final class RecordedDataTest {
     /** System property: the start script of a release, whose data sets are recorded before the tests. */
     private static final String RECORD_PROPERTY = "nightjar.integration.release";
 
@@ -59,7 +59,7 @@ final class UpgradeTest {
     private final Path directory = FreshServer.newDirectory();
     private final Queue<UpgradedMember> started = new ConcurrentLinkedQueue<>();
 
-    UpgradeTest() throws IOException {}
+    RecordedDataTest() throws IOException {}
 
     @BeforeAll
     static void recordIfRequested() throws IOException {
@@ -170,7 +170,7 @@ final class UpgradeTest {
     void archive_is_restored_continued_and_verified(DataSet set) throws IOException {
         set.unpack(directory);
         Map<String, String> backup = MemberFlags.backup(set.kind(), directory);
-        List<Path> bases = bases();
+        List<File> bases = bases();
         int newBases = set.release().equals("0.3.0") ? 1 : 0; // that release has no digest to prove its chain
         var _ = OfflineCommands.verifyBackup(backup, directory);
         assertThat(restoreBackup(backup)).containsExactlyElementsOf(set.contents());
@@ -178,15 +178,17 @@ final class UpgradeTest {
         Map<String, String> flags = flags(set.kind());
         flags.putAll(backup);
         UpgradedMember member = start(flags);
-        Await.until("the bases", Workload.TIMEOUT, () -> bases().size() >= bases.size() + newBases);
-        Workload.awaitBackup(member.endpoint(), assertWrites(member));
+        Await.until("the bases", RecordedCalls.TIMEOUT, () -> bases().size() >= bases.size() + newBases);
+        RecordedCalls.awaitBackup(member.endpoint(), assertWrites(member));
         List<String> continued = member.contents();
         member.close();
 
         assertThat(bases()).containsAll(bases).hasSize(bases.size() + newBases);
         assertThat(OfflineCommands.verifyBackup(backup, directory).digest())
                 .isEqualTo(OfflineCommands.readDigest(store(0)));
-        assertThat(restoreBackup(backup)).containsExactlyElementsOf(continued);
+        // If this machine's clock is behind that of the recording, the member corrects old times, but not the archive.
+        assertThat(Contents.withoutTimes(restoreBackup(backup)))
+                .containsExactlyElementsOf(Contents.withoutTimes(continued));
     }
 
     static List<DataSet> stopped() throws IOException {
@@ -204,7 +206,7 @@ final class UpgradeTest {
         UpgradedMember member = start(flags);
 
         assertBumped(member, Contents.withoutHistory(set.contents()));
-        Workload.awaitBackup(member.endpoint(), assertWrites(member));
+        RecordedCalls.awaitBackup(member.endpoint(), assertWrites(member));
     }
 
     @ParameterizedTest
@@ -225,7 +227,7 @@ final class UpgradeTest {
         UpgradedMember member = start(flags(set.kind()));
         long revision = assertWrites(member);
 
-        SubscribeResponse response = Workload.subscribe(
+        SubscribeResponse response = RecordedCalls.subscribe(
                 member.root(),
                 Files.readString(directory.resolve(DataSet.RESUME_TOKEN)),
                 next -> next.hasChanges() || next.hasReset());
@@ -255,7 +257,7 @@ final class UpgradeTest {
         assertThat(standby.root().revision()).isEqualTo(revision);
         standby.close();
         UpgradedMember restarted = awaitFollowing(start(flags));
-        var _ = Workload.admin(restarted.root()).promoteStandby(PromoteStandbyRequest.getDefaultInstance());
+        var _ = RecordedCalls.admin(restarted.root()).promoteStandby(PromoteStandbyRequest.getDefaultInstance());
         assertThat(assertWrites(restarted)).isEqualTo(revision + 1);
     }
 
@@ -275,7 +277,7 @@ final class UpgradeTest {
             UpgradedMember member = start(flags);
 
             assertThat(member.contents()).containsExactlyElementsOf(set.contents());
-            StandbyStatus status = Workload.standbyStatus(member.root());
+            StandbyStatus status = RecordedCalls.standbyStatus(member.root());
             assertThat(status.getState()).isEqualTo(StandbyStatus.State.PROMOTED);
             assertThat(status.getWaitingForList()).contains(DataSet.SOURCE_MEMBER_URL);
             var _ = assertWrites(member);
@@ -312,16 +314,16 @@ final class UpgradeTest {
 
     /** Checks the permissions, the lease and a write, and that all members have the result after a kill. */
     private void assertWorksAcrossRestart(Kind kind, UpgradedMember member) {
-        ApiClient reader = Accounts.logIn(member.api(), Workload.READER);
+        ApiClient reader = Accounts.logIn(member.api(), RecordedCalls.READER);
         RangeRequest counter = RangeRequest.newBuilder()
-                .setKey(ByteString.copyFromUtf8(Workload.PREFIX + "counter"))
+                .setKey(ByteString.copyFromUtf8(RecordedCalls.PREFIX + "counter"))
                 .build();
         assertThat(reader.kv().range(counter).getCount()).isOne();
-        assertThatThrownBy(() -> reader.put(Workload.PREFIX, "x")).hasMessageContaining("permission denied");
+        assertThatThrownBy(() -> reader.put(RecordedCalls.PREFIX, "x")).hasMessageContaining("permission denied");
         assertThatThrownBy(() ->
                         reader.kv().range(counter.toBuilder().setRevision(2).build()))
                 .hasMessageContaining("compacted");
-        assertThat(Workload.renewLease(member.root())).isEqualTo(Workload.LEASE_TTL_SECONDS);
+        assertThat(RecordedCalls.renewLease(member.root())).isEqualTo(RecordedCalls.LEASE_TTL_SECONDS);
         var _ = assertWrites(member);
         List<String> written = member.contents();
         killAll();
@@ -334,7 +336,7 @@ final class UpgradeTest {
     /** Asserts that a write gets a time and an author, and returns its revision. */
     private static long assertWrites(UpgradedMember member) {
         ApiClient root = member.root();
-        long revision = root.put(Workload.PREFIX + "upgraded", "yes");
+        long revision = root.put(RecordedCalls.PREFIX + "upgraded", "yes");
         assertThat(root.log(revision)).isNotEmpty().allMatch(entry -> entry.getTimeMs() > 0 && entry.hasAuthor());
         return revision;
     }
@@ -348,7 +350,7 @@ final class UpgradeTest {
     }
 
     private static UpgradedMember awaitFollowing(UpgradedMember standby) {
-        Workload.awaitStandby(
+        RecordedCalls.awaitStandby(
                 standby.root(),
                 "the standby follows without an error",
                 status -> status.getState() == StandbyStatus.State.FOLLOWING
@@ -365,12 +367,16 @@ final class UpgradeTest {
         }
     }
 
-    private List<Path> bases() {
-        try (Stream<Path> files = Files.walk(directory.resolve(MemberFlags.ARCHIVE))) {
-            return files.filter(file -> file.toString().endsWith(".base")).toList();
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+    private List<File> bases() {
+        return bases(directory.resolve(MemberFlags.ARCHIVE).toFile()).toList();
+    }
+
+    /** Unlike {@link Files#walk}, tolerates that the uploader renames its temporary files meanwhile. */
+    private static Stream<File> bases(File tree) {
+        File[] children = tree.listFiles();
+        return children == null
+                ? Stream.of(tree).filter(file -> file.getName().endsWith(".base"))
+                : Stream.of(children).flatMap(RecordedDataTest::bases);
     }
 
     private Path store(int member) {
