@@ -14,7 +14,7 @@ import dev.nightjar.clientcore.RpcException;
 import dev.nightjar.fs.FileErrors;
 import dev.nightjar.proto.etcdserverpb.WatchResponse;
 import dev.nightjar.proto.v1.Event;
-import dev.nightjar.standby.Result.StreamEnd;
+import dev.nightjar.standby.OperationResult.StreamEnd;
 import dev.nightjar.standby.SourceMember.Responses;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -54,7 +54,7 @@ final class EtcdWatch implements AutoCloseable {
     private volatile long receivedRevision;
 
     /** A {@link StreamEnd} or a failure, once no response will be added to the queue. */
-    private volatile @Nullable Result end;
+    private volatile @Nullable OperationResult end;
 
     /**
      * Opens the watch, and starts to read it.
@@ -80,17 +80,17 @@ final class EtcdWatch implements AutoCloseable {
     }
 
     private void run() {
-        Result result = StreamEnd.BEHIND;
+        OperationResult result = StreamEnd.BEHIND;
         try (responses) {
             receive();
         } catch (RpcException e) {
             result = Errors.isResponseTooLarge(e.status())
                     ? StreamEnd.RESPONSE_TOO_LARGE
-                    : new Result.Failed(StandbyException.of(e));
+                    : new OperationResult.Failed(StandbyException.of(e));
         } catch (IOException e) {
             LOG.atWarn().addKeyValue("error", FileErrors.describe(e)).log("cannot buffer the source's changes");
         } catch (RuntimeException e) {
-            result = new Result.Failed(StandbyException.of(e));
+            result = new OperationResult.Failed(StandbyException.of(e));
         } finally {
             end = result;
             signals.release();
@@ -163,12 +163,12 @@ final class EtcdWatch implements AutoCloseable {
     }
 
     /** Proposes the changes until the watch has ended and the queue is empty, or the standby has no space. */
-    Result copy(StandbyLog log, BooleanSupplier hasSpace) throws IOException, InterruptedException {
+    OperationResult copy(StandbyLog log, BooleanSupplier hasSpace) throws IOException, InterruptedException {
         ChangeWriter writer = new ChangeWriter(log, signals::release);
-        Result result = null;
+        OperationResult result = null;
         while (result == null) {
             log.requireLeading();
-            Result ended = end;
+            OperationResult ended = end;
             byte[] response = queue.poll();
             if (!hasSpace.getAsBoolean()) {
                 stop();

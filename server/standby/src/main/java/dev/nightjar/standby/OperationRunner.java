@@ -16,13 +16,13 @@ import dev.nightjar.proto.v1.SourceAddress;
 import dev.nightjar.proto.v1.SourceAddress.Outcome;
 import dev.nightjar.proto.v1.StandbyStatus.State;
 import dev.nightjar.proto.v1.SubscribeResponse;
-import dev.nightjar.standby.Action.HashTarget;
-import dev.nightjar.standby.Action.LeaseScope;
-import dev.nightjar.standby.Action.Operation;
-import dev.nightjar.standby.Result.Done;
-import dev.nightjar.standby.Result.SourceStatus;
-import dev.nightjar.standby.Result.StreamEnd;
-import dev.nightjar.standby.Result.Verdict;
+import dev.nightjar.standby.StandbyAction.HashTarget;
+import dev.nightjar.standby.StandbyAction.LeaseScope;
+import dev.nightjar.standby.StandbyAction.Operation;
+import dev.nightjar.standby.OperationResult.Done;
+import dev.nightjar.standby.OperationResult.SourceStatus;
+import dev.nightjar.standby.OperationResult.StreamEnd;
+import dev.nightjar.standby.OperationResult.Verdict;
 import dev.nightjar.standby.SourceMember.Responses;
 import dev.nightjar.state.apply.CommandType;
 import dev.nightjar.state.apply.LeaseCommand.LeaseRenewals;
@@ -52,7 +52,7 @@ final class OperationRunner implements AutoCloseable {
     private static final int RELEASES_PER_ENTRY = 4096;
 
     private final @Nullable StandbyConfig config;
-    private final LocalCluster cluster;
+    private final HostCluster cluster;
     private final StandbyLog log;
     private final Snapshots snapshots;
     private final SourceProgress progress;
@@ -61,18 +61,18 @@ final class OperationRunner implements AutoCloseable {
     private final ExecutorService executor = Executors.newCachedThreadPool(threads.factory("nightjar-standby"));
 
     private volatile boolean closed;
-    private volatile @Nullable Source source;
+    private volatile @Nullable SourceCluster source;
     private volatile @Nullable Connection connection;
     private volatile @Nullable EtcdWatch watch;
 
     /** The connected member of the source, and the helpers whose state is tied to this connection. */
     private record Connection(
-            Source source, SourceMember member, boolean etcd, Verifier verifier, LeaseSync leases, UserSync users) {}
+            SourceCluster source, SourceMember member, boolean etcd, Verifier verifier, LeaseSync leases, UserSync users) {}
 
     /** @param config null if this member has no {@code --standby-of} */
     OperationRunner(
             @Nullable StandbyConfig config,
-            LocalCluster cluster,
+            HostCluster cluster,
             StandbyLog log,
             Snapshots snapshots,
             SourceProgress progress,
@@ -90,15 +90,15 @@ final class OperationRunner implements AutoCloseable {
         executor.execute(() -> events.accept(new StandbyEvent.Completed(operation, resultOf(operation))));
     }
 
-    /** See {@link Action.Disconnect}. Does not block. */
+    /** See {@link StandbyAction.Disconnect}. Does not block. */
     void disconnect() {
-        Source current = source;
+        SourceCluster current = source;
         if (current != null) {
             current.abort();
         }
     }
 
-    /** See {@link Action.StopWatch}. Does not block. */
+    /** See {@link StandbyAction.StopWatch}. Does not block. */
     void stopWatch() {
         EtcdWatch current = watch;
         if (current != null) {
@@ -135,32 +135,32 @@ final class OperationRunner implements AutoCloseable {
         return current;
     }
 
-    private Result resultOf(Operation operation) {
+    private OperationResult resultOf(Operation operation) {
         try {
-            return operation instanceof Action.Command command
+            return operation instanceof StandbyAction.Command command
                     ? commit(command)
-                    : operation instanceof Action.Connect ? connect() : call(operation, connection());
+                    : operation instanceof StandbyAction.Connect ? connect() : call(operation, connection());
         } catch (IOException e) {
-            return new Result.Failed(StandbyException.refused(FileErrors.describe(e)));
+            return new OperationResult.Failed(StandbyException.refused(FileErrors.describe(e)));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            return new Result.Failed(StandbyException.of(new CancellationException()));
+            return new OperationResult.Failed(StandbyException.of(new CancellationException()));
         } catch (RuntimeException e) {
-            return new Result.Failed(StandbyException.of(e));
+            return new OperationResult.Failed(StandbyException.of(e));
         }
     }
 
     // ---- Commands
 
-    private Result commit(Action.Command command) {
+    private OperationResult commit(StandbyAction.Command command) {
         switch (command) {
-            case Action.Settle _ -> log.settle();
-            case Action.Save(StandbyState expected, StandbyState next) -> {
+            case StandbyAction.Settle _ -> log.settle();
+            case StandbyAction.Save(StandbyState expected, StandbyState next) -> {
                 return Done.of(log.compareAndSet(expected, withContact(next).build()));
             }
-            case Action.Compact(long revision) -> log.compact(revision);
-            case Action.Force(StandbyState next) -> force(withContact(next));
-            case Action.ReleaseLeases _ -> releaseLeases();
+            case StandbyAction.Compact(long revision) -> log.compact(revision);
+            case StandbyAction.Force(StandbyState next) -> force(withContact(next));
+            case StandbyAction.ReleaseLeases _ -> releaseLeases();
         }
         return Done.COMPLETE;
     }
@@ -199,11 +199,11 @@ final class OperationRunner implements AutoCloseable {
 
     // ---- Connecting
 
-    private Result connect() {
+    private OperationResult connect() {
         closeSource();
         long clusterId = log.status().getSourceClusterId();
         try {
-            Source opened = openSource();
+            SourceCluster opened = openSource();
             SourceMember member = opened.connect(clusterId);
             Connection connected = new Connection(
                     opened,
@@ -213,23 +213,23 @@ final class OperationRunner implements AutoCloseable {
                     new LeaseSync(member, log),
                     new UserSync(member, log));
             connection = connected;
-            return new Result.Connected(connected.etcd);
+            return new OperationResult.Connected(connected.etcd);
         } catch (RuntimeException e) {
             log.requireLeading();
             List<CompletableFuture<SourceAddress>> probes = SourceAddresses.of(log.state()).stream()
                     .map(address -> CompletableFuture.supplyAsync(() -> probe(address, clusterId), executor))
                     .toList();
-            return new Result.Unreachable(
+            return new OperationResult.Unreachable(
                     StandbyException.of(e),
                     probes.stream().map(CompletableFuture::join).toList());
         }
     }
 
-    private Source openSource() {
+    private SourceCluster openSource() {
         if (config == null) {
             throw StandbyException.refused("the standby's leader runs without --standby-of");
         }
-        Source opened = new Source(config, log.state(), cluster.clusterId());
+        SourceCluster opened = new SourceCluster(config, log.state(), cluster.clusterId());
         source = opened;
         if (closed) {
             opened.abort();
@@ -246,12 +246,12 @@ final class OperationRunner implements AutoCloseable {
             return address.toBuilder().setOutcome(Outcome.THIS_CLUSTER).build();
         }
         SourceAddress tried = AddressProbe.probe(address);
-        Source opened = source;
+        SourceCluster opened = source;
         return opened != null && tried.getOutcome() == Outcome.RESPONDED ? opened.identify(tried, clusterId) : tried;
     }
 
     private void closeSource() {
-        Source old = source;
+        SourceCluster old = source;
         source = null;
         connection = null;
         if (old != null) {
@@ -261,42 +261,42 @@ final class OperationRunner implements AutoCloseable {
 
     // ---- Calls
 
-    private Result call(Operation operation, Connection current) throws IOException, InterruptedException {
+    private OperationResult call(Operation operation, Connection current) throws IOException, InterruptedException {
         SourceMember member = current.member;
         return switch (operation) {
-            case Action.Poll(boolean testFence) -> poll(member, testFence);
-            case Action.RaiseFence(long id) -> {
+            case StandbyAction.Poll(boolean testFence) -> poll(member, testFence);
+            case StandbyAction.RaiseFence(long id) -> {
                 LOG.warn("fencing the source with a CORRUPT alarm");
                 Fence.raise(member, id);
                 yield Done.COMPLETE;
             }
-            case Action.LiftFence(long id) -> {
+            case StandbyAction.LiftFence(long id) -> {
                 Fence.lift(member, id);
                 LOG.warn("removed the fence (CORRUPT alarm) from the source, because the promotion was not completed");
                 yield Done.COMPLETE;
             }
-            case Action.ReadChangedKeys(long after, long last, boolean mayScan) ->
-                new Result.ChangedKeys(ChangedKeys.read(member, after, last, mayScan));
-            case Action.Verify(boolean byHash) ->
+            case StandbyAction.ReadChangedKeys(long after, long last, boolean mayScan) ->
+                new OperationResult.ChangedKeys(ChangedKeys.read(member, after, last, mayScan));
+            case StandbyAction.Verify(boolean byHash) ->
                 verdict(byHash ? current.verifier.compareHashes(member) : current.verifier.compareLastChanges(member));
-            case Action.Follow(Duration snapshotTimeout) -> follow(current, snapshotTimeout);
-            case Action.CompareHashes(HashTarget target) -> compareHashes(current, target);
-            case Action.CopyLeases(LeaseScope scope, boolean throttled) ->
+            case StandbyAction.Follow(Duration snapshotTimeout) -> follow(current, snapshotTimeout);
+            case StandbyAction.CompareHashes(HashTarget target) -> compareHashes(current, target);
+            case StandbyAction.CopyLeases(LeaseScope scope, boolean throttled) ->
                 Done.of(
                         scope == LeaseScope.UNKNOWN_TTLS
                                 ? current.leases.copyUnknown()
                                 : current.leases.copyAll(scope == LeaseScope.LIST_AND_ALL_TTLS, throttled));
-            case Action.CopyPermissions _ -> {
+            case StandbyAction.CopyPermissions _ -> {
                 current.users.copyPermissions();
-                yield new Result.AuthRevision(current.users.revision());
+                yield new OperationResult.AuthRevision(current.users.revision());
             }
-            case Action.CopyPasswords(Duration timeout) -> {
+            case StandbyAction.CopyPasswords(Duration timeout) -> {
                 try (SourceMember other = connectToFollower(current)) {
                     current.users.copyPasswords(snapshots.readAuth(other, log, timeout));
                 }
-                yield new Result.AuthRevision(current.users.revision());
+                yield new OperationResult.AuthRevision(current.users.revision());
             }
-            case Action.Command _, Action.Connect _ -> throw new IllegalArgumentException("not a call: " + operation);
+            case StandbyAction.Command _, StandbyAction.Connect _ -> throw new IllegalArgumentException("not a call: " + operation);
         };
     }
 
@@ -335,7 +335,7 @@ final class OperationRunner implements AutoCloseable {
         }
     }
 
-    private Result follow(Connection current, @Nullable Duration snapshotTimeout)
+    private OperationResult follow(Connection current, @Nullable Duration snapshotTimeout)
             throws IOException, InterruptedException {
         log.settle();
         if (current.etcd

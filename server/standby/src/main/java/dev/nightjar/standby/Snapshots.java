@@ -30,7 +30,7 @@ final class Snapshots {
 
     private static final Logger LOG = LoggerFactory.getLogger(Snapshots.class);
 
-    private final LocalCluster cluster;
+    private final HostCluster cluster;
     private final LongAdder count = new LongAdder();
 
     @FunctionalInterface
@@ -38,7 +38,7 @@ final class Snapshots {
         T read(SourceSnapshot snapshot, MemorySegment file) throws IOException;
     }
 
-    Snapshots(LocalCluster cluster) {
+    Snapshots(HostCluster cluster) {
         this.cluster = cluster;
     }
 

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.standby;
 
-import dev.nightjar.standby.Result.SourceStatus;
+import dev.nightjar.standby.OperationResult.SourceStatus;
 import java.time.Duration;
 
 /**

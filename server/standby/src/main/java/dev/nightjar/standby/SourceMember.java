@@ -33,7 +33,7 @@ import dev.nightjar.proto.v1.HistoryGrpc;
 import dev.nightjar.proto.v1.SourceAddress.Outcome;
 import dev.nightjar.proto.v1.SubscribeRequest;
 import dev.nightjar.proto.v1.SubscriptionGrpc;
-import dev.nightjar.standby.Result.SourceStatus;
+import dev.nightjar.standby.OperationResult.SourceStatus;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.io.ByteArrayInputStream;

@@ -41,7 +41,7 @@ public final class Standby implements AutoCloseable {
     private static final Duration FAILURE_DELAY = Duration.ofSeconds(1);
 
     private final @Nullable StandbyConfig config;
-    private final LocalCluster cluster;
+    private final HostCluster cluster;
     private final StandbyRegistry registry;
     private final Snapshots snapshots;
     private final SourceProgress progress = new SourceProgress();
@@ -59,7 +59,7 @@ public final class Standby implements AutoCloseable {
     private record Leadership(StandbyPolicy policy, OperationRunner runner) {}
 
     /** @param config null if this member has no {@code --standby-of} */
-    public Standby(@Nullable StandbyConfig config, LocalCluster cluster) {
+    public Standby(@Nullable StandbyConfig config, HostCluster cluster) {
         this.config = config;
         this.cluster = cluster;
         registry = cluster.registries().standby();
@@ -274,15 +274,15 @@ public final class Standby implements AutoCloseable {
                 lessor.unknownTtlCount());
     }
 
-    private void carryOut(Action action, OperationRunner runner) {
+    private void carryOut(StandbyAction action, OperationRunner runner) {
         switch (action) {
-            case Action.Operation operation -> runner.start(operation);
-            case Action.Disconnect(String cause) -> {
+            case StandbyAction.Operation operation -> runner.start(operation);
+            case StandbyAction.Disconnect(String cause) -> {
                 LOG.atInfo().addKeyValue("cause", cause).log("disconnecting from the source");
                 runner.disconnect();
             }
-            case Action.StopWatch _ -> runner.stopWatch();
-            case Action.Respond(String refusal, Duration pause) ->
+            case StandbyAction.StopWatch _ -> runner.stopWatch();
+            case StandbyAction.Respond(String refusal, Duration pause) ->
                 respond(refusal == null ? null : StandbyException.refused(refusal), pause);
         }
     }

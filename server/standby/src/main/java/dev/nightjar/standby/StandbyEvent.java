@@ -10,15 +10,15 @@ sealed interface StandbyEvent {
     /** Time has passed, or the {@link LocalState} may have changed. */
     record Tick() implements StandbyEvent {}
 
-    /** A request of an operator. The next one follows only after {@link Action.Respond}. */
+    /** A request of an operator. The next one follows only after {@link StandbyAction.Respond}. */
     enum Request implements StandbyEvent {
         PROMOTE,
         FORCE,
         VERIFY
     }
 
-    /** The running {@link Action.Follow} has loaded its snapshot, if it needed one, and copies changes from its watch. */
+    /** The running {@link StandbyAction.Follow} has loaded its snapshot, if it needed one, and copies changes from its watch. */
     record Streaming() implements StandbyEvent {}
 
-    record Completed(Action.Operation operation, Result result) implements StandbyEvent {}
+    record Completed(StandbyAction.Operation operation, OperationResult result) implements StandbyEvent {}
 }

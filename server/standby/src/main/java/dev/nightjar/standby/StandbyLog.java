@@ -34,7 +34,7 @@ final class StandbyLog {
 
     private static final int MAX_ENTRIES_IN_FLIGHT = 8;
 
-    private final LocalCluster cluster;
+    private final HostCluster cluster;
     private final long term;
     private final BooleanSupplier closed;
     private final Object stateLock = new Object();
@@ -42,7 +42,7 @@ final class StandbyLog {
     /** Notified whenever a command has completed. */
     private final Object applied = new Object();
 
-    StandbyLog(LocalCluster cluster, long term, BooleanSupplier closed) {
+    StandbyLog(HostCluster cluster, long term, BooleanSupplier closed) {
         this.cluster = cluster;
         this.term = term;
         this.closed = closed;

@@ -8,31 +8,31 @@ import dev.nightjar.proto.internal.StandbyState;
 import dev.nightjar.proto.v1.SourceAddress;
 import dev.nightjar.proto.v1.StandbyStatus;
 import dev.nightjar.proto.v1.StandbyStatus.State;
-import dev.nightjar.standby.Action.Command;
-import dev.nightjar.standby.Action.Compact;
-import dev.nightjar.standby.Action.CompareHashes;
-import dev.nightjar.standby.Action.Connect;
-import dev.nightjar.standby.Action.CopyLeases;
-import dev.nightjar.standby.Action.CopyPasswords;
-import dev.nightjar.standby.Action.CopyPermissions;
-import dev.nightjar.standby.Action.Follow;
-import dev.nightjar.standby.Action.Force;
-import dev.nightjar.standby.Action.HashTarget;
-import dev.nightjar.standby.Action.LeaseScope;
-import dev.nightjar.standby.Action.LiftFence;
-import dev.nightjar.standby.Action.Operation;
-import dev.nightjar.standby.Action.Poll;
-import dev.nightjar.standby.Action.RaiseFence;
-import dev.nightjar.standby.Action.ReadChangedKeys;
-import dev.nightjar.standby.Action.ReleaseLeases;
-import dev.nightjar.standby.Action.Save;
-import dev.nightjar.standby.Action.Settle;
-import dev.nightjar.standby.Action.Task;
-import dev.nightjar.standby.Action.Verify;
-import dev.nightjar.standby.Result.Done;
-import dev.nightjar.standby.Result.SourceStatus;
-import dev.nightjar.standby.Result.StreamEnd;
-import dev.nightjar.standby.Result.Verdict;
+import dev.nightjar.standby.StandbyAction.Command;
+import dev.nightjar.standby.StandbyAction.Compact;
+import dev.nightjar.standby.StandbyAction.CompareHashes;
+import dev.nightjar.standby.StandbyAction.Connect;
+import dev.nightjar.standby.StandbyAction.CopyLeases;
+import dev.nightjar.standby.StandbyAction.CopyPasswords;
+import dev.nightjar.standby.StandbyAction.CopyPermissions;
+import dev.nightjar.standby.StandbyAction.Follow;
+import dev.nightjar.standby.StandbyAction.Force;
+import dev.nightjar.standby.StandbyAction.HashTarget;
+import dev.nightjar.standby.StandbyAction.LeaseScope;
+import dev.nightjar.standby.StandbyAction.LiftFence;
+import dev.nightjar.standby.StandbyAction.Operation;
+import dev.nightjar.standby.StandbyAction.Poll;
+import dev.nightjar.standby.StandbyAction.RaiseFence;
+import dev.nightjar.standby.StandbyAction.ReadChangedKeys;
+import dev.nightjar.standby.StandbyAction.ReleaseLeases;
+import dev.nightjar.standby.StandbyAction.Save;
+import dev.nightjar.standby.StandbyAction.Settle;
+import dev.nightjar.standby.StandbyAction.Task;
+import dev.nightjar.standby.StandbyAction.Verify;
+import dev.nightjar.standby.OperationResult.Done;
+import dev.nightjar.standby.OperationResult.SourceStatus;
+import dev.nightjar.standby.OperationResult.StreamEnd;
+import dev.nightjar.standby.OperationResult.Verdict;
 import dev.nightjar.standby.SourceCosts.Baseline;
 import dev.nightjar.standby.StandbyEvent.Request;
 import dev.nightjar.standby.StandbyException.Kind;
@@ -103,7 +103,7 @@ final class StandbyPolicy implements Cloneable {
 
     static final String NOT_A_COPY = "this cluster has been promoted, and no longer follows its source";
 
-    record Decision(StandbyPolicy next, List<Action> actions) {}
+    record Decision(StandbyPolicy next, List<StandbyAction> actions) {}
 
     private record Running(Operation operation, long since) {}
 
@@ -173,7 +173,7 @@ final class StandbyPolicy implements Cloneable {
     private final long firstFence;
 
     private LocalState local;
-    private List<Action> actions = List.of();
+    private List<StandbyAction> actions = List.of();
     private Map<Task, Running> running = new EnumMap<>(Task.class);
     private Map<Task, Long> failingSince = new EnumMap<>(Task.class);
     private Map<Timer, Long> due = new EnumMap<>(Timer.class);
@@ -365,7 +365,7 @@ final class StandbyPolicy implements Cloneable {
                 requestedBeforePromotion = !isPromoted();
             }
             case StandbyEvent.Streaming _ -> onStreaming();
-            case StandbyEvent.Completed(Operation operation, Result result) -> onCompleted(operation, result);
+            case StandbyEvent.Completed(Operation operation, OperationResult result) -> onCompleted(operation, result);
         }
     }
 
@@ -397,10 +397,10 @@ final class StandbyPolicy implements Cloneable {
                 && follow.snapshotTimeout() != null;
     }
 
-    private void onCompleted(Operation operation, Result result) {
+    private void onCompleted(Operation operation, OperationResult result) {
         if (operation instanceof CopyPasswords || (operation instanceof Follow && isDownloadingChanges())) {
             downloadedAt = now();
-            failedDownloads = result instanceof Result.Failed ? failedDownloads + 1 : 0;
+            failedDownloads = result instanceof OperationResult.Failed ? failedDownloads + 1 : 0;
         }
         long since = Objects.requireNonNull(running.remove(operation.task())).since;
         reschedule(operation, now() - since);
@@ -412,7 +412,7 @@ final class StandbyPolicy implements Cloneable {
         if (isStep) {
             stepTask = null;
         }
-        if (result instanceof Result.Failed(StandbyException error)) {
+        if (result instanceof OperationResult.Failed(StandbyException error)) {
             onFailure(operation, error, isStep);
         } else if (connection != Connection.CLOSING || operation instanceof Command) {
             failingSince.remove(operation.task());
@@ -442,9 +442,9 @@ final class StandbyPolicy implements Cloneable {
         }
     }
 
-    private void onSuccess(Operation operation, Result result, long since) {
+    private void onSuccess(Operation operation, OperationResult result, long since) {
         switch (result) {
-            case Result.Connected connected -> {
+            case OperationResult.Connected connected -> {
                 connection = Connection.OPEN;
                 etcd = connected.etcd();
                 addresses = null;
@@ -455,7 +455,7 @@ final class StandbyPolicy implements Cloneable {
                 stableSince = isCopying() ? NEVER : now();
                 schedule(Timer.POLL, 0);
             }
-            case Result.Unreachable unreachable -> onUnreachable(unreachable, since);
+            case OperationResult.Unreachable unreachable -> onUnreachable(unreachable, since);
             case SourceStatus polled -> onPolled(polled, since);
             case Verdict verdict
             when operation instanceof Verify -> {
@@ -469,9 +469,9 @@ final class StandbyPolicy implements Cloneable {
                     snapshotCause = "a revision is too large for a watch";
                 }
             }
-            case Result.AuthRevision(long revision) -> authRevision = revision;
-            case Result.ChangedKeys(String keys) -> recordConflict(((ReadChangedKeys) operation).lastRevision(), keys);
-            case Done _, Result.Failed _ -> {
+            case OperationResult.AuthRevision(long revision) -> authRevision = revision;
+            case OperationResult.ChangedKeys(String keys) -> recordConflict(((ReadChangedKeys) operation).lastRevision(), keys);
+            case Done _, OperationResult.Failed _ -> {
                 if (operation instanceof Settle) {
                     settled = true;
                 } else if (operation instanceof RaiseFence || operation instanceof LiftFence) {
@@ -487,7 +487,7 @@ final class StandbyPolicy implements Cloneable {
         schedule(Timer.POLL, 100);
     }
 
-    private void onUnreachable(Result.Unreachable result, long since) {
+    private void onUnreachable(OperationResult.Unreachable result, long since) {
         addresses = result.addresses();
         triedAt = since;
         refusedAttempts = SourceAddresses.notStopped(result.addresses()).isEmpty() ? refusedAttempts + 1 : 0;
@@ -538,7 +538,7 @@ final class StandbyPolicy implements Cloneable {
                 && polled.revision() - received <= SourceCosts.MAX_BACKLOG_REVISIONS) {
             delivered = previous;
         } else if (etcd && received > 0 && !SourceCosts.isBacklogSmall(polled, received, baseline())) {
-            actions.add(new Action.StopWatch());
+            actions.add(new StandbyAction.StopWatch());
         }
     }
 
@@ -608,7 +608,7 @@ final class StandbyPolicy implements Cloneable {
     }
 
     private void close(String cause, long reconnectDelay) {
-        actions.add(new Action.Disconnect(cause));
+        actions.add(new StandbyAction.Disconnect(cause));
         connection = Connection.CLOSING;
         source = null;
         authRevision = -1;
@@ -898,7 +898,7 @@ final class StandbyPolicy implements Cloneable {
 
     private void respond(@Nullable String error) {
         long pause = error == null && fencedAt != NEVER ? now() - fencedAt : 0;
-        actions.add(new Action.Respond(error, Duration.ofMillis(pause)));
+        actions.add(new StandbyAction.Respond(error, Duration.ofMillis(pause)));
         request = null;
         refusal = null;
         steps = List.of();
@@ -1025,7 +1025,7 @@ final class StandbyPolicy implements Cloneable {
         return next.build();
     }
 
-    private void onStepCompleted(Result result) {
+    private void onStepCompleted(OperationResult result) {
         Step step = steps.getFirst();
         if (result == Done.INCOMPLETE && (step == Step.LOG_FENCE || step == Step.TAKE_OVER)) {
             return; // the state has changed meanwhile, so the step is repeated
@@ -1064,7 +1064,7 @@ final class StandbyPolicy implements Cloneable {
         return null;
     }
 
-    private @Nullable String checkCopy(Step step, Result result) {
+    private @Nullable String checkCopy(Step step, OperationResult result) {
         if (step == Step.CHECK_LEASES && result != Done.COMPLETE) {
             return "the source's leases have changed although it was fenced";
         }

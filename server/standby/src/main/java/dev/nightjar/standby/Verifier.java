@@ -31,11 +31,11 @@ final class Verifier {
     /** When a hash would cost too much, about this many of the most recent changes are compared instead. */
     private static final int SAMPLED_CHANGES = 16;
 
-    private final LocalCluster cluster;
+    private final HostCluster cluster;
     private final StandbyLog log;
     private final BooleanSupplier canceled;
 
-    Verifier(LocalCluster cluster, StandbyLog log, BooleanSupplier canceled) {
+    Verifier(HostCluster cluster, StandbyLog log, BooleanSupplier canceled) {
         this.cluster = cluster;
         this.log = log;
         this.canceled = canceled;

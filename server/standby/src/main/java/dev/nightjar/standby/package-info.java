@@ -4,7 +4,7 @@
  */
 /**
  * A cluster that follows another one, its source, through etcd's API, and can take over from it. {@link
- * dev.nightjar.standby.Standby} is the entry point, and {@link dev.nightjar.standby.LocalCluster} is what it needs from
+ * dev.nightjar.standby.Standby} is the entry point, and {@link dev.nightjar.standby.HostCluster} is what it needs from
  * the server. Only the Raft leader contacts the source, with threads that may block; what it learns takes effect through
  * the log.
  */

@@ -5,7 +5,7 @@
 package dev.nightjar.standby;
 
 import dev.nightjar.proto.etcdserverpb.Member;
-import dev.nightjar.standby.Result.SourceStatus;
+import dev.nightjar.standby.OperationResult.SourceStatus;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;

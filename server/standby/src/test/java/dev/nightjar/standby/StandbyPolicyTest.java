@@ -11,7 +11,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.nightjar.proto.v1.SourceAddress;
 import dev.nightjar.proto.v1.SourceAddress.Outcome;
 import dev.nightjar.proto.v1.StandbyStatus;
-import dev.nightjar.standby.Result.SourceStatus;
+import dev.nightjar.standby.OperationResult.SourceStatus;
 import dev.nightjar.standby.SourceCosts.Baseline;
 import dev.nightjar.standby.StandbySimulation.PastFault;
 import java.util.List;

@@ -10,14 +10,14 @@ import dev.nightjar.proto.v1.SourceAddress;
 import dev.nightjar.proto.v1.SourceAddress.Outcome;
 import dev.nightjar.proto.v1.StandbyStatus;
 import dev.nightjar.proto.v1.StandbyStatus.State;
-import dev.nightjar.standby.Action.HashTarget;
-import dev.nightjar.standby.Action.Operation;
+import dev.nightjar.standby.StandbyAction.HashTarget;
+import dev.nightjar.standby.StandbyAction.Operation;
 import dev.nightjar.standby.ModelSource.Link;
 import dev.nightjar.standby.ModelSource.Node;
-import dev.nightjar.standby.Result.Done;
-import dev.nightjar.standby.Result.SourceStatus;
-import dev.nightjar.standby.Result.StreamEnd;
-import dev.nightjar.standby.Result.Verdict;
+import dev.nightjar.standby.OperationResult.Done;
+import dev.nightjar.standby.OperationResult.SourceStatus;
+import dev.nightjar.standby.OperationResult.StreamEnd;
+import dev.nightjar.standby.OperationResult.Verdict;
 import dev.nightjar.standby.StandbyEvent.Request;
 import dev.nightjar.state.cluster.StandbyRegistry;
 import java.time.Duration;
@@ -104,7 +104,7 @@ final class StandbySimulation {
     // The leader.
     private Leader leader;
     private @Nullable Request request;
-    private Action.@Nullable Respond response;
+    private StandbyAction.@Nullable Respond response;
 
     // Evidence for the checks.
     private boolean silentAtLastAttempt;
@@ -423,7 +423,7 @@ final class StandbySimulation {
             }
             StandbyPolicy.Decision decision = policy.decide(event, local());
             policy = decision.next();
-            for (Action action : decision.actions()) {
+            for (StandbyAction action : decision.actions()) {
                 log(action);
                 carryOut(action);
             }
@@ -445,45 +445,45 @@ final class StandbySimulation {
             endWatch(lost());
         }
 
-        void endWatch(Result result) {
+        void endWatch(OperationResult result) {
             if (watch != null && watch.end == null) {
                 watch.end = result;
             }
         }
 
-        private void carryOut(Action action) {
+        private void carryOut(StandbyAction action) {
             switch (action) {
-                case Action.Disconnect _ -> {
+                case StandbyAction.Disconnect _ -> {
                     member = null;
                     onSourceRestart();
                 }
-                case Action.StopWatch _ -> endWatch(StreamEnd.BEHIND);
-                case Action.Respond respond -> {
+                case StandbyAction.StopWatch _ -> endWatch(StreamEnd.BEHIND);
+                case StandbyAction.Respond respond -> {
                     check(request != null, "a response without a request");
                     check(respond.refusal() != null || request == Request.VERIFY || !isReadOnly(), "a false success");
                     request = null;
                     response = respond;
                 }
-                case Action.Command command -> commit(command);
-                case Action.Connect connect -> after(random.nextLong(1, 200), () -> complete(connect, connect()));
-                case Action.Follow follow -> follow(follow);
+                case StandbyAction.Command command -> commit(command);
+                case StandbyAction.Connect connect -> after(random.nextLong(1, 200), () -> complete(connect, connect()));
+                case StandbyAction.Follow follow -> follow(follow);
                 case Operation operation -> call(operation);
             }
         }
 
-        private void complete(Operation operation, Result result) {
+        private void complete(Operation operation, OperationResult result) {
             deliver(new StandbyEvent.Completed(operation, result));
         }
 
-        private static Result lost() {
-            return new Result.Failed(StandbyException.transientFailure("no response"));
+        private static OperationResult lost() {
+            return new OperationResult.Failed(StandbyException.transientFailure("no response"));
         }
 
-        private static Result diverged() {
-            return new Result.Failed(StandbyException.diverged("it differs"));
+        private static OperationResult diverged() {
+            return new OperationResult.Failed(StandbyException.diverged("it differs"));
         }
 
-        private void commit(Action.Command command) {
+        private void commit(StandbyAction.Command command) {
             checkProposal(command);
             Runnable effect = () -> apply(command);
             uncertain.add(effect);
@@ -498,8 +498,8 @@ final class StandbySimulation {
             });
         }
 
-        private void checkProposal(Action.Command command) {
-            if (command instanceof Action.Save(StandbyState before, StandbyState next)) {
+        private void checkProposal(StandbyAction.Command command) {
+            if (command instanceof StandbyAction.Save(StandbyState before, StandbyState next)) {
                 State to = next.getStatus().getState();
                 if (before.getStatus().getState() == State.PROMOTING && to == State.PROMOTED) {
                     check(drained, "promoted without an exact copy of the fenced source");
@@ -512,21 +512,21 @@ final class StandbySimulation {
             }
         }
 
-        private boolean apply(Action.Command command) {
+        private boolean apply(StandbyAction.Command command) {
             switch (command) {
-                case Action.Settle _ -> {}
-                case Action.Save(StandbyState expected, StandbyState next) -> {
+                case StandbyAction.Settle _ -> {}
+                case StandbyAction.Save(StandbyState expected, StandbyState next) -> {
                     if (!logged.equals(expected)) {
                         return false;
                     }
                     setState(next);
                 }
-                case Action.Compact(long to) -> {
+                case StandbyAction.Compact(long to) -> {
                     check(to <= revision, "compacted a future revision");
                     compactedRevision = Math.max(compactedRevision, to);
                 }
-                case Action.Force(StandbyState next) -> setState(next);
-                case Action.ReleaseLeases _ -> {
+                case StandbyAction.Force(StandbyState next) -> setState(next);
+                case StandbyAction.ReleaseLeases _ -> {
                     check(!isReadOnly() && silentAtLastAttempt, "leases expire while the source lives");
                     heldLeases = 0;
                 }
@@ -547,7 +547,7 @@ final class StandbySimulation {
                     .orElse(null);
         }
 
-        private Result connect() {
+        private OperationResult connect() {
             if (!alive) {
                 return lost();
             }
@@ -563,7 +563,7 @@ final class StandbySimulation {
                 lastSeenRunningAt = now;
             }
             if (member != null) {
-                return new Result.Connected(pastFault != PastFault.WATCH_FROM_ANY_DISTANCE);
+                return new OperationResult.Connected(pastFault != PastFault.WATCH_FROM_ANY_DISTANCE);
             }
             List<SourceAddress> tried = SourceAddresses.of(logged).stream()
                     .filter(address ->
@@ -572,7 +572,7 @@ final class StandbySimulation {
                             address.toBuilder().setOutcome(outcomeOf(address)).build())
                     .toList();
             boolean rejected = source.nodes.stream().anyMatch(node -> node.link == Link.REJECTS);
-            return new Result.Unreachable(
+            return new OperationResult.Unreachable(
                     source.replaced
                             ? StandbyException.diverged("another cluster")
                             : rejected && random.nextBoolean()
@@ -601,7 +601,7 @@ final class StandbySimulation {
         }
 
         /** Runs a call at the source after a delay, unless the connection fails first. */
-        private void send(Operation operation, long delay, Supplier<@Nullable Result> atSource) {
+        private void send(Operation operation, long delay, Supplier<@Nullable OperationResult> atSource) {
             int sentIn = epoch;
             after(delay, () -> {
                 Node target = member;
@@ -613,11 +613,11 @@ final class StandbySimulation {
                 } else if (source.replaced) {
                     finish(operation, diverged());
                 } else if (target.link == Link.REJECTS) {
-                    finish(operation, new Result.Failed(StandbyException.refused("rejected")));
+                    finish(operation, new OperationResult.Failed(StandbyException.refused("rejected")));
                 } else if (!works(target)) {
                     after(SourceMember.TIMEOUT.toMillis(), () -> finish(operation, lost()));
                 } else {
-                    Result result = atSource.get();
+                    OperationResult result = atSource.get();
                     if (result != null) {
                         finish(operation, chance(0.005) ? lost() : result);
                     }
@@ -625,13 +625,13 @@ final class StandbySimulation {
             });
         }
 
-        private void finish(Operation operation, Result result) {
-            watch = operation instanceof Action.Follow ? null : watch;
+        private void finish(Operation operation, OperationResult result) {
+            watch = operation instanceof StandbyAction.Follow ? null : watch;
             complete(operation, result);
         }
 
         private void call(Operation operation) {
-            if (operation instanceof Action.RaiseFence || operation instanceof Action.LiftFence) {
+            if (operation instanceof StandbyAction.RaiseFence || operation instanceof StandbyAction.LiftFence) {
                 // A request can outlive its sender, and arrive after later ones.
                 if (chance(0.2)) {
                     after(random.nextLong(10_000), () -> execute(operation));
@@ -639,10 +639,10 @@ final class StandbySimulation {
                     return;
                 }
             }
-            boolean slow = operation instanceof Action.CopyPasswords
-                    || operation instanceof Action.CompareHashes
-                    || operation.equals(new Action.Verify(true));
-            if (operation instanceof Action.CopyPasswords) {
+            boolean slow = operation instanceof StandbyAction.CopyPasswords
+                    || operation instanceof StandbyAction.CompareHashes
+                    || operation.equals(new StandbyAction.Verify(true));
+            if (operation instanceof StandbyAction.CopyPasswords) {
                 beginDownload();
             } else if (slow) {
                 checkHash(operation);
@@ -651,11 +651,11 @@ final class StandbySimulation {
         }
 
         private void checkHash(Operation operation) {
-            Node hashed = operation instanceof Action.CompareHashes(HashTarget target)
+            Node hashed = operation instanceof StandbyAction.CompareHashes(HashTarget target)
                             && target != HashTarget.CONNECTED_MEMBER
                     ? choose()
                     : member;
-            boolean guarded = operation.equals(new Action.CompareHashes(HashTarget.FOLLOWER_ONLY));
+            boolean guarded = operation.equals(new StandbyAction.CompareHashes(HashTarget.FOLLOWER_ONLY));
             boolean asked = pastFault == PastFault.WATCH_FROM_ANY_DISTANCE
                     || request == Request.VERIFY
                     || state() == State.PROMOTING;
@@ -667,39 +667,39 @@ final class StandbySimulation {
                     "a hash has stopped the source's writes");
         }
 
-        private Result execute(Operation operation) {
+        private OperationResult execute(Operation operation) {
             return switch (operation) {
-                case Action.Poll(boolean testFence) -> poll(testFence);
-                case Action.RaiseFence(long id) -> {
+                case StandbyAction.Poll(boolean testFence) -> poll(testFence);
+                case StandbyAction.RaiseFence(long id) -> {
                     check(id <= logged.getLastFence(), "raised a fence that is not in the log");
                     source.fences.add(id);
                     yield Done.COMPLETE;
                 }
-                case Action.LiftFence(long id) -> {
+                case StandbyAction.LiftFence(long id) -> {
                     boolean needed = !isReadOnly() && id == logged.getLastFence();
                     check(id != OTHER_FENCE && !needed, "lifted the fence of a cluster that has taken over");
                     source.fences.remove(id);
                     yield Done.COMPLETE;
                 }
-                case Action.ReadChangedKeys _ -> {
+                case StandbyAction.ReadChangedKeys _ -> {
                     checkBacklog(logged.getStatus().getPromotedRevision());
-                    yield new Result.ChangedKeys("keys");
+                    yield new OperationResult.ChangedKeys("keys");
                 }
-                case Action.CompareHashes(HashTarget target)
+                case StandbyAction.CompareHashes(HashTarget target)
                 when target == HashTarget.FOLLOWER_ONLY
                         && source.nodes.getFirst().equals(choose()) -> Verdict.NO_FOLLOWER;
-                case Action.CompareHashes _, Action.Verify _ ->
+                case StandbyAction.CompareHashes _, StandbyAction.Verify _ ->
                     source.compactedRevision > revision
                             ? Verdict.UNKNOWN
                             : continuesCopy() ? Verdict.EQUAL : diverged();
-                case Action.CopyPasswords _ -> {
+                case StandbyAction.CopyPasswords _ -> {
                     logged = logged.toBuilder()
                             .setPasswordRevision(authRevision)
                             .setDownloads(Math.max(0, logged.getDownloads() - 1))
                             .build();
-                    yield new Result.AuthRevision(authRevision);
+                    yield new OperationResult.AuthRevision(authRevision);
                 }
-                case Action.CopyPermissions _ -> new Result.AuthRevision(authRevision);
+                case StandbyAction.CopyPermissions _ -> new OperationResult.AuthRevision(authRevision);
                 default -> Done.COMPLETE;
             };
         }
@@ -744,7 +744,7 @@ final class StandbySimulation {
             }
         }
 
-        private void follow(Action.Follow follow) {
+        private void follow(StandbyAction.Follow follow) {
             Duration timeout = follow.snapshotTimeout();
             send(follow, 0, () -> {
                 Watch opened = new Watch(follow, timeout == null ? revision : source.revision);
@@ -792,14 +792,14 @@ final class StandbySimulation {
 
         /** An open watch, and the changes that it has received. */
         private final class Watch {
-            private final Action.Follow follow;
+            private final StandbyAction.Follow follow;
             private long received;
             private int receivedBranch;
             private long streamingSince = Long.MAX_VALUE;
             private long harmfulMillis;
-            private @Nullable Result end;
+            private @Nullable OperationResult end;
 
-            Watch(Action.Follow follow, long after) {
+            Watch(StandbyAction.Follow follow, long after) {
                 this.follow = follow;
                 received = after;
                 receivedBranch = source.branchOf(after);

@@ -9,7 +9,7 @@ import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.node.RaftStatus;
 import dev.nightjar.node.WritePath;
 import dev.nightjar.node.datadir.DiskReserve;
-import dev.nightjar.standby.LocalCluster;
+import dev.nightjar.standby.HostCluster;
 import dev.nightjar.state.apply.CommandType;
 import dev.nightjar.state.apply.Registries;
 import dev.nightjar.state.apply.Result;
@@ -31,7 +31,7 @@ public record StandbyHost(
         Path directory,
         String etcdVersion,
         LongSupplier clock)
-        implements LocalCluster {
+        implements HostCluster {
 
     /**
      * Besides the downloaded file, a snapshot needs disk space three times: in the Raft log, as a staged file, and in

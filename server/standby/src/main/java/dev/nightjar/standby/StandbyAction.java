@@ -9,13 +9,13 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /** What {@link StandbyPolicy} wants done. An {@link Operation} takes time; the other actions take effect at once. */
-sealed interface Action {
+sealed interface StandbyAction {
 
     /** Fails all calls to the source. Changes that have been received are still copied. */
-    record Disconnect(String cause) implements Action {}
+    record Disconnect(String cause) implements StandbyAction {}
 
     /** Cancels the watch of the running {@link Follow}, which ends when it has copied what it has received. */
-    record StopWatch() implements Action {}
+    record StopWatch() implements StandbyAction {}
 
     /**
      * Completes the operator's request.
@@ -23,7 +23,7 @@ sealed interface Action {
      * @param refusal null if it has succeeded
      * @param pause for how long neither cluster accepted writes
      */
-    record Respond(@Nullable String refusal, Duration pause) implements Action {}
+    record Respond(@Nullable String refusal, Duration pause) implements StandbyAction {}
 
     /**
      * One operation of each task can run at a time, and different tasks run concurrently, so that hashing delays
@@ -37,8 +37,8 @@ sealed interface Action {
         CHECKS
     }
 
-    /** An action that ends with a {@link Result}: the one that it names, {@link Result.Done} or {@link Result.Failed}. */
-    sealed interface Operation extends Action {
+    /** An action that ends with a {@link OperationResult}: the one that it names, {@link OperationResult.Done} or {@link OperationResult.Failed}. */
+    sealed interface Operation extends StandbyAction {
         default Task task() {
             return switch (this) {
                 case Verify _, Follow _ -> Task.CHANGES;
@@ -70,11 +70,11 @@ sealed interface Action {
     /** Starts the TTL of all leases that came from the source. */
     record ReleaseLeases() implements Command {}
 
-    /** Ends with {@link Result.Connected} or {@link Result.Unreachable}. */
+    /** Ends with {@link OperationResult.Connected} or {@link OperationResult.Unreachable}. */
     record Connect() implements Operation {}
 
     /**
-     * Ends with a {@link Result.SourceStatus}.
+     * Ends with a {@link OperationResult.SourceStatus}.
      *
      * @param testFence whether to try a write that changes nothing
      */
@@ -85,21 +85,21 @@ sealed interface Action {
     record LiftFence(long id) implements Operation {}
 
     /**
-     * Ends with {@link Result.ChangedKeys}, for the revisions between the promotion and {@code lastRevision}.
+     * Ends with {@link OperationResult.ChangedKeys}, for the revisions between the promotion and {@code lastRevision}.
      *
      * @param mayScan whether all keys may be read if those revisions have been compacted
      */
     record ReadChangedKeys(long afterRevision, long lastRevision, boolean mayScan) implements Operation {}
 
     /**
-     * Checks that the connected member continues the standby's data, and ends with a {@link Result.Verdict}.
+     * Checks that the connected member continues the standby's data, and ends with a {@link OperationResult.Verdict}.
      *
      * @param byHash false to compare only the Raft position and the last changes, which costs the source nothing
      */
     record Verify(boolean byHash) implements Operation {}
 
     /**
-     * Copies changes from a watch, and ends with a {@link Result.StreamEnd}. It reports {@link StandbyEvent.Streaming}
+     * Copies changes from a watch, and ends with a {@link OperationResult.StreamEnd}. It reports {@link StandbyEvent.Streaming}
      * when it begins to copy.
      *
      * @param snapshotTimeout null to watch from the standby's revision. Otherwise the watch starts at the source's revision,
@@ -107,7 +107,7 @@ sealed interface Action {
      */
     record Follow(@Nullable Duration snapshotTimeout) implements Operation {}
 
-    /** Ends with a {@link Result.Verdict}. */
+    /** Ends with a {@link OperationResult.Verdict}. */
     record CompareHashes(HashTarget target) implements Operation {}
 
     enum HashTarget {
@@ -128,9 +128,9 @@ sealed interface Action {
         LIST_AND_ALL_TTLS
     }
 
-    /** Ends with a {@link Result.AuthRevision}. */
+    /** Ends with a {@link OperationResult.AuthRevision}. */
     record CopyPermissions() implements Operation {}
 
-    /** Downloads a snapshot, and ends with a {@link Result.AuthRevision}. */
+    /** Downloads a snapshot, and ends with a {@link OperationResult.AuthRevision}. */
     record CopyPasswords(Duration snapshotTimeout) implements Operation {}
 }

@@ -8,10 +8,10 @@ import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.proto.v1.SourceAddress;
 import java.util.List;
 
-/** How an {@link Action.Operation} has ended. */
-sealed interface Result {
+/** How an {@link StandbyAction.Operation} has ended. */
+sealed interface OperationResult {
 
-    enum Done implements Result {
+    enum Done implements OperationResult {
         COMPLETE,
         INCOMPLETE;
 
@@ -20,13 +20,13 @@ sealed interface Result {
         }
     }
 
-    record Failed(StandbyException error) implements Result {}
+    record Failed(StandbyException error) implements OperationResult {}
 
     /** @param etcd false if the source is Nightjar */
-    record Connected(boolean etcd) implements Result {}
+    record Connected(boolean etcd) implements OperationResult {}
 
     /** No member could be used, and every known address has been tried. */
-    record Unreachable(StandbyException error, List<SourceAddress> addresses) implements Result {}
+    record Unreachable(StandbyException error, List<SourceAddress> addresses) implements OperationResult {}
 
     /**
      * What the connected member has reported.
@@ -47,10 +47,10 @@ sealed interface Result {
             List<Long> fences,
             List<Member> members,
             boolean acceptsWrites)
-            implements Result {}
+            implements OperationResult {}
 
     /** The result of a comparison. If the data differs, the operation fails instead. */
-    enum Verdict implements Result {
+    enum Verdict implements OperationResult {
         EQUAL,
         /** The source has compacted what would be compared. */
         UNKNOWN,
@@ -58,7 +58,7 @@ sealed interface Result {
     }
 
     /** Why a stream of changes has ended although the source works. */
-    enum StreamEnd implements Result {
+    enum StreamEnd implements OperationResult {
         /** The watch was canceled, because it was behind or the standby did not read it. */
         BEHIND,
         RESPONSE_TOO_LARGE,
@@ -66,8 +66,8 @@ sealed interface Result {
     }
 
     /** The source's auth revision when its permissions were last copied. */
-    record AuthRevision(long revision) implements Result {}
+    record AuthRevision(long revision) implements OperationResult {}
 
     /** @param keys a description for operators */
-    record ChangedKeys(String keys) implements Result {}
+    record ChangedKeys(String keys) implements OperationResult {}
 }

@@ -38,7 +38,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** Opens connections to the members of the source.  Thread-safe. */
-final class Source implements AutoCloseable {
+final class SourceCluster implements AutoCloseable {
 
     /** How long a follower may take to respond once the leader has. */
     private static final Duration FOLLOWER_TIMEOUT = Duration.ofSeconds(1);
@@ -71,7 +71,7 @@ final class Source implements AutoCloseable {
         }
     }
 
-    Source(StandbyConfig config, StandbyState state, long ownClusterId) {
+    SourceCluster(StandbyConfig config, StandbyState state, long ownClusterId) {
         this.ownClusterId = ownClusterId;
         endpoints = config.endpoints();
         boolean tls = endpoints.getFirst().startsWith("https:");

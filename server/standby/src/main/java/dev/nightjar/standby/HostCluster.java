@@ -14,7 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /** What a standby needs from the member that it runs in. Thread-safe. */
-public interface LocalCluster {
+public interface HostCluster {
 
     long clusterId();
 
