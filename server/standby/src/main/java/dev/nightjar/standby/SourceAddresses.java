@@ -35,14 +35,19 @@ final class SourceAddresses {
         endpoints.forEach(url -> addresses.put(url, address(url, "", false)));
         state.getMemberUrlsList().forEach(url -> addresses.put(url, address(url, "", false)));
         for (Member member : state.getMembersList()) {
-            String name = member.getName().isEmpty() ? Long.toHexString(member.getID()) : member.getName();
-            member.getClientURLsList().forEach(url -> addresses.put(url, address(url, name, false)));
-            member.getPeerURLsList().forEach(url -> addresses.putIfAbsent(url, address(url, name, true)));
+            member.getClientURLsList().forEach(url -> addresses.put(url, address(url, nameOf(member), false)));
+        }
+        for (Member member : state.getMembersList()) {
+            member.getPeerURLsList().forEach(url -> addresses.putIfAbsent(url, address(url, nameOf(member), true)));
         }
         boolean local = endpoints.stream().anyMatch(SourceAddresses::isLocal);
         return addresses.values().stream()
                 .filter(address -> address.getUrl().startsWith("http") && (local || !isLocal(address.getUrl())))
                 .toList();
+    }
+
+    private static String nameOf(Member member) {
+        return member.getName().isEmpty() ? Long.toHexString(member.getID()) : member.getName();
     }
 
     private static SourceAddress address(String url, String member, boolean peer) {

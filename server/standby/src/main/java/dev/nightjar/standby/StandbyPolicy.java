@@ -711,7 +711,6 @@ final class StandbyPolicy implements Cloneable {
         }
         if (source != null) {
             next.clearMemberUrls().clearMembers().addAllMembers(source.members());
-            source.members().forEach(member -> next.addAllMemberUrls(member.getClientURLsList()));
         }
         return next;
     }

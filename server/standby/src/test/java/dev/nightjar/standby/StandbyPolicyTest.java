@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.proto.internal.StandbyState;
 import dev.nightjar.proto.v1.SourceAddress;
 import dev.nightjar.proto.v1.SourceAddress.Outcome;
 import dev.nightjar.proto.v1.StandbyStatus;
@@ -72,6 +73,18 @@ class StandbyPolicyTest {
                 .isTrue();
         assertThat(SourceCosts.isBacklogSmall(source, 100, new Baseline(2000 << 20, 100)))
                 .isFalse();
+    }
+
+    @Test
+    void member_urls_that_release_0_4_has_stored_are_tried() {
+        StandbyState stored = StandbyState.newBuilder()
+                .setStatus(StandbyStatus.newBuilder().setSource("http://service:2379"))
+                .addMemberUrls("http://a:2379")
+                .build();
+
+        assertThat(SourceAddresses.of(stored))
+                .extracting(SourceAddress::getUrl)
+                .containsExactly("http://service:2379", "http://a:2379");
     }
 
     @ParameterizedTest
