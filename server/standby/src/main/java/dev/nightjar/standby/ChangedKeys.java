@@ -4,6 +4,8 @@
  */
 package dev.nightjar.standby;
 
+import static dev.nightjar.standby.policy.OperationResult.ChangedKeys.TOO_MUCH_DATA;
+
 import com.google.protobuf.ByteString;
 import dev.nightjar.clientcore.Errors;
 import dev.nightjar.clientcore.RpcException;
@@ -17,8 +19,6 @@ import java.util.stream.Collectors;
 
 /** Names the first keys that the source has changed after a promotion. Stateless. */
 final class ChangedKeys {
-
-    static final String TOO_MUCH_DATA = "too much data to list the keys";
 
     private static final int MAX_KEYS = 10;
     private static final int MAX_KEY_BYTES = 200;

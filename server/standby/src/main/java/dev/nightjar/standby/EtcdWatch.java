@@ -14,8 +14,9 @@ import dev.nightjar.clientcore.RpcException;
 import dev.nightjar.fs.FileErrors;
 import dev.nightjar.proto.etcdserverpb.WatchResponse;
 import dev.nightjar.proto.v1.Event;
-import dev.nightjar.standby.OperationResult.StreamEnd;
 import dev.nightjar.standby.SourceMember.Responses;
+import dev.nightjar.standby.policy.OperationResult;
+import dev.nightjar.standby.policy.OperationResult.StreamEnd;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -86,11 +87,11 @@ final class EtcdWatch implements AutoCloseable {
         } catch (RpcException e) {
             result = Errors.isResponseTooLarge(e.status())
                     ? StreamEnd.RESPONSE_TOO_LARGE
-                    : new OperationResult.Failed(StandbyException.of(e));
+                    : StandbyException.of(e).toResult();
         } catch (IOException e) {
             LOG.atWarn().addKeyValue("error", FileErrors.describe(e)).log("cannot buffer the source's changes");
         } catch (RuntimeException e) {
-            result = new OperationResult.Failed(StandbyException.of(e));
+            result = StandbyException.of(e).toResult();
         } finally {
             end = result;
             signals.release();

@@ -13,50 +13,18 @@ import dev.nightjar.proto.etcdserverpb.LeaseGrpc;
 import dev.nightjar.proto.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.proto.etcdserverpb.MaintenanceGrpc;
 import dev.nightjar.proto.etcdserverpb.StatusResponse;
-import dev.nightjar.proto.internal.StandbyState;
-import dev.nightjar.proto.v1.StandbyStatus.State;
+import dev.nightjar.standby.policy.LoggedFences;
 import dev.nightjar.state.ApiError;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/**
- * Stops the source's writes with a {@code CORRUPT} alarm. Stateless.
- *
- * <p>The alarm's member ID identifies one attempt to promote, and is written to the Raft log before the alarm is
- * raised. The fence is lifted only when the log shows that this attempt has failed. A deposed leader therefore cannot
- * lift the fence of its successor, and the successor lifts a fence that arrives late.
- */
+/** Stops the source's writes with a {@code CORRUPT} alarm, whose member ID is one of the {@link LoggedFences}. Stateless. */
 final class Fence {
 
     private static final Pattern ALARM = Pattern.compile("(?:memberID:\\s*(\\d{1,20})\\s+)?alarm:\\s*CORRUPT");
 
     private Fence() {}
-
-    /** Adds the ID of the next fence to a state. The ID is {@code firstId} if the state has no fence yet. */
-    static StandbyState.Builder allocate(StandbyState.Builder state, long firstId) {
-        if (state.getLastFence() == 0) {
-            state.setFirstFence(firstId);
-        }
-        return state.setLastFence(Math.max(state.getFirstFence(), state.getLastFence() + 1));
-    }
-
-    private static boolean isOwn(StandbyState state, long id) {
-        return id != 0 && id >= state.getFirstFence() && id <= state.getLastFence();
-    }
-
-    /** Returns the alarms that are not from this standby. */
-    static List<Long> others(StandbyState state, List<Long> fences) {
-        return fences.stream().filter(id -> !isOwn(state, id)).toList();
-    }
-
-    /** Returns the fences of attempts that have failed. A halted standby logs an attempt by setting {@code forced}. */
-    static List<Long> failed(StandbyState state, List<Long> fences) {
-        State stage = state.getStatus().getState();
-        boolean attempting = stage != State.FOLLOWING
-                && (stage != State.HALTED || state.getStatus().getForced());
-        return fences.stream().filter(id -> !attempting && isOwn(state, id)).toList();
-    }
 
     /** Returns the member IDs of the {@code CORRUPT} alarms in a status. Listing the alarms would add a Raft entry. */
     static List<Long> in(StatusResponse status) {

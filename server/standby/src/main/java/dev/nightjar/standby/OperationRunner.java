@@ -16,14 +16,22 @@ import dev.nightjar.proto.v1.SourceAddress;
 import dev.nightjar.proto.v1.SourceAddress.Outcome;
 import dev.nightjar.proto.v1.StandbyStatus.State;
 import dev.nightjar.proto.v1.SubscribeResponse;
-import dev.nightjar.standby.StandbyAction.HashTarget;
-import dev.nightjar.standby.StandbyAction.LeaseScope;
-import dev.nightjar.standby.StandbyAction.Operation;
-import dev.nightjar.standby.OperationResult.Done;
-import dev.nightjar.standby.OperationResult.SourceStatus;
-import dev.nightjar.standby.OperationResult.StreamEnd;
-import dev.nightjar.standby.OperationResult.Verdict;
 import dev.nightjar.standby.SourceMember.Responses;
+import dev.nightjar.standby.policy.LocalState;
+import dev.nightjar.standby.policy.LoggedFences;
+import dev.nightjar.standby.policy.OperationResult;
+import dev.nightjar.standby.policy.OperationResult.Done;
+import dev.nightjar.standby.policy.OperationResult.SourceStatus;
+import dev.nightjar.standby.policy.OperationResult.StreamEnd;
+import dev.nightjar.standby.policy.OperationResult.Verdict;
+import dev.nightjar.standby.policy.SourceAddresses;
+import dev.nightjar.standby.policy.SourceCosts;
+import dev.nightjar.standby.policy.StandbyAction;
+import dev.nightjar.standby.policy.StandbyAction.HashTarget;
+import dev.nightjar.standby.policy.StandbyAction.LeaseScope;
+import dev.nightjar.standby.policy.StandbyAction.Operation;
+import dev.nightjar.standby.policy.StandbyEvent;
+import dev.nightjar.standby.policy.StandbyPolicy;
 import dev.nightjar.state.apply.CommandType;
 import dev.nightjar.state.apply.LeaseCommand.LeaseRenewals;
 import dev.nightjar.state.lease.Lease;
@@ -67,7 +75,12 @@ final class OperationRunner implements AutoCloseable {
 
     /** The connected member of the source, and the helpers whose state is tied to this connection. */
     private record Connection(
-            SourceCluster source, SourceMember member, boolean etcd, Verifier verifier, LeaseSync leases, UserSync users) {}
+            SourceCluster source,
+            SourceMember member,
+            boolean etcd,
+            Verifier verifier,
+            LeaseSync leases,
+            UserSync users) {}
 
     /** @param config null if this member has no {@code --standby-of} */
     OperationRunner(
@@ -121,8 +134,8 @@ final class OperationRunner implements AutoCloseable {
         SourceMember member = connection().member;
         long revision = member.revisionFrom(log.revision());
         // The member has now applied every alarm that was raised before this call.
-        if (!Fence.others(log.state(), Fence.in(member.status())).isEmpty()) {
-            throw StandbyException.refused(StandbyPolicy.FENCED_BY_OTHER);
+        if (!LoggedFences.others(log.state(), Fence.in(member.status())).isEmpty()) {
+            throw StandbyException.refused(LoggedFences.FENCED_BY_OTHER);
         }
         return revision;
     }
@@ -141,12 +154,12 @@ final class OperationRunner implements AutoCloseable {
                     ? commit(command)
                     : operation instanceof StandbyAction.Connect ? connect() : call(operation, connection());
         } catch (IOException e) {
-            return new OperationResult.Failed(StandbyException.refused(FileErrors.describe(e)));
+            return StandbyException.refused(FileErrors.describe(e)).toResult();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            return new OperationResult.Failed(StandbyException.of(new CancellationException()));
+            return StandbyException.of(new CancellationException()).toResult();
         } catch (RuntimeException e) {
-            return new OperationResult.Failed(StandbyException.of(e));
+            return StandbyException.of(e).toResult();
         }
     }
 
@@ -220,7 +233,7 @@ final class OperationRunner implements AutoCloseable {
                     .map(address -> CompletableFuture.supplyAsync(() -> probe(address, clusterId), executor))
                     .toList();
             return new OperationResult.Unreachable(
-                    StandbyException.of(e),
+                    StandbyException.of(e).toResult(),
                     probes.stream().map(CompletableFuture::join).toList());
         }
     }
@@ -296,7 +309,8 @@ final class OperationRunner implements AutoCloseable {
                 }
                 yield new OperationResult.AuthRevision(current.users.revision());
             }
-            case StandbyAction.Command _, StandbyAction.Connect _ -> throw new IllegalArgumentException("not a call: " + operation);
+            case StandbyAction.Command _, StandbyAction.Connect _ ->
+                throw new IllegalArgumentException("not a call: " + operation);
         };
     }
 

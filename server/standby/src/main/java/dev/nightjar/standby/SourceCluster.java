@@ -16,6 +16,8 @@ import dev.nightjar.fs.FileErrors;
 import dev.nightjar.proto.internal.StandbyState;
 import dev.nightjar.proto.v1.SourceAddress;
 import dev.nightjar.proto.v1.SourceAddress.Outcome;
+import dev.nightjar.standby.policy.FailureKind;
+import dev.nightjar.standby.policy.SourceAddresses;
 import io.grpc.Metadata;
 import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
@@ -210,14 +212,14 @@ final class SourceCluster implements AutoCloseable {
         boolean sourceExists =
                 failed.stream().anyMatch(candidate -> candidate.member != null && candidate.member.memberId() != 0);
         SortedSet<String> reasons = new TreeSet<>();
-        StandbyException.Kind kind = StandbyException.Kind.TRANSIENT;
+        FailureKind kind = FailureKind.TRANSIENT;
         for (Candidate candidate : failed) {
             StandbyException error = Objects.requireNonNull(candidate.error);
-            if (error.kind() == StandbyException.Kind.DIVERGED && !sourceExists) {
+            if (error.kind() == FailureKind.DIVERGED && !sourceExists) {
                 return error;
             }
-            if (error.kind() == StandbyException.Kind.REFUSED) {
-                kind = StandbyException.Kind.REFUSED; // such as a wrong password, which the source would hash each time
+            if (error.kind() == FailureKind.REFUSED) {
+                kind = FailureKind.REFUSED; // such as a wrong password, which the source would hash each time
             }
             reasons.add(candidate.endpoint + " (" + error.getMessage() + ")");
         }

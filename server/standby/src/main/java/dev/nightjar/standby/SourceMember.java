@@ -33,7 +33,8 @@ import dev.nightjar.proto.v1.HistoryGrpc;
 import dev.nightjar.proto.v1.SourceAddress.Outcome;
 import dev.nightjar.proto.v1.SubscribeRequest;
 import dev.nightjar.proto.v1.SubscriptionGrpc;
-import dev.nightjar.standby.OperationResult.SourceStatus;
+import dev.nightjar.standby.policy.OperationResult.Failed;
+import dev.nightjar.standby.policy.OperationResult.SourceStatus;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.io.ByteArrayInputStream;
@@ -218,7 +219,7 @@ final class SourceMember implements AutoCloseable {
     long revisionFrom(long known) {
         long revision = revision();
         if (revision < known) {
-            throw StandbyException.wentBack(known, revision);
+            throw new StandbyException(Failed.wentBack(known, revision));
         }
         return revision;
     }

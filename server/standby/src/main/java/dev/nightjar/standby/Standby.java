@@ -10,9 +10,14 @@ import dev.nightjar.clientcore.RpcException;
 import dev.nightjar.proto.internal.StandbyState;
 import dev.nightjar.proto.v1.StandbyStatus;
 import dev.nightjar.proto.v1.StandbyStatus.State;
-import dev.nightjar.standby.StandbyEvent.Request;
-import dev.nightjar.standby.StandbyException.Kind;
-import dev.nightjar.standby.StandbyPolicy.Decision;
+import dev.nightjar.standby.policy.LeaderStatus;
+import dev.nightjar.standby.policy.LocalState;
+import dev.nightjar.standby.policy.SourceAddresses;
+import dev.nightjar.standby.policy.StandbyAction;
+import dev.nightjar.standby.policy.StandbyEvent;
+import dev.nightjar.standby.policy.StandbyEvent.Request;
+import dev.nightjar.standby.policy.StandbyPolicy;
+import dev.nightjar.standby.policy.StandbyPolicy.Decision;
 import dev.nightjar.state.cluster.StandbyRegistry;
 import dev.nightjar.state.lease.Lessor;
 import java.time.Duration;
@@ -56,7 +61,7 @@ public final class Standby implements AutoCloseable {
     /** An operator's request. Its result is the duration for which writes were paused. */
     private record PendingRequest(Request request, CompletableFuture<Duration> result) {}
 
-    private record Leadership(StandbyPolicy policy, OperationRunner runner) {}
+    private record Leadership(LeaderStatus status, OperationRunner runner) {}
 
     /** @param config null if this member has no {@code --standby-of} */
     public Standby(@Nullable StandbyConfig config, HostCluster cluster) {
@@ -104,7 +109,7 @@ public final class Standby implements AutoCloseable {
         }
         Leadership current = leadership;
         if (current != null) {
-            current.policy.describe(status);
+            current.status.addTo(status);
         }
         return status.build();
     }
@@ -128,7 +133,7 @@ public final class Standby implements AutoCloseable {
             check.run();
             Leadership current = leadership;
             try {
-                if (current != null && current.policy.isStreaming()) {
+                if (current != null && current.status.streaming()) {
                     long revision = current.runner.readRevision();
                     log.await(() -> log.revision() >= revision, check);
                     return;
@@ -190,7 +195,9 @@ public final class Standby implements AutoCloseable {
         PendingRequest waiting = pending.get();
         if (waiting != null && isFinished()) {
             respond(
-                    waiting.request == Request.VERIFY ? StandbyException.refused(StandbyPolicy.NOT_A_COPY) : null,
+                    waiting.request == Request.VERIFY
+                            ? StandbyException.refused(StandbyAction.Respond.NOT_A_COPY)
+                            : null,
                     Duration.ZERO);
         } else if (waiting != null && closed) {
             respond(StandbyException.transientFailure("the member is stopping"), Duration.ZERO);
@@ -219,7 +226,7 @@ public final class Standby implements AutoCloseable {
                 break;
             } catch (RuntimeException e) {
                 StandbyException cause = StandbyException.of(e);
-                respond(new StandbyException(Kind.TRANSIENT, String.valueOf(cause.getMessage())), Duration.ZERO);
+                respond(StandbyException.transientFailure(String.valueOf(cause.getMessage())), Duration.ZERO);
                 if (log.isLeading()) {
                     LOG.atWarn().setCause(e).log("the standby has failed; retrying");
                 }
@@ -252,8 +259,7 @@ public final class Standby implements AutoCloseable {
                 log.requireLeading();
                 logChanges(before, local.logged().getStatus());
                 Decision decision = policy.decide(Objects.requireNonNullElseGet(event, StandbyEvent.Tick::new), local);
-                policy = decision.next();
-                leadership = new Leadership(policy, runner);
+                leadership = new Leadership(decision.status(), runner);
                 decision.actions().forEach(action -> carryOut(action, runner));
             }
         } finally {

@@ -7,6 +7,8 @@ package dev.nightjar.standby;
 import dev.nightjar.clientcore.Errors;
 import dev.nightjar.clientcore.RpcException;
 import dev.nightjar.fs.FileErrors;
+import dev.nightjar.standby.policy.FailureKind;
+import dev.nightjar.standby.policy.OperationResult.Failed;
 import java.io.UncheckedIOException;
 import java.util.Objects;
 import java.util.concurrent.CancellationException;
@@ -17,42 +19,35 @@ public final class StandbyException extends RuntimeException {
 
     private static final long serialVersionUID = 1L;
 
-    /** What to do about a failure. */
-    public enum Kind {
-        /** The next attempt may succeed. A command that was proposed may still take effect. */
-        TRANSIENT,
-        /** The failure persists until something else changes, so an immediate retry is pointless. */
-        REFUSED,
-        /** The source's history has diverged from the standby's data, so following must stop permanently. */
-        DIVERGED
-    }
+    private final FailureKind kind;
 
-    private final Kind kind;
-
-    public StandbyException(Kind kind, String message) {
+    public StandbyException(FailureKind kind, String message) {
         super(message, null, false, false);
         this.kind = kind;
     }
 
-    public Kind kind() {
+    StandbyException(Failed failure) {
+        this(failure.kind(), failure.message());
+    }
+
+    public FailureKind kind() {
         return kind;
     }
 
     static StandbyException transientFailure(String message) {
-        return new StandbyException(Kind.TRANSIENT, message);
+        return new StandbyException(FailureKind.TRANSIENT, message);
     }
 
     static StandbyException refused(String message) {
-        return new StandbyException(Kind.REFUSED, message);
+        return new StandbyException(FailureKind.REFUSED, message);
     }
 
     static StandbyException diverged(String reason) {
-        return new StandbyException(
-                Kind.DIVERGED, "the source was restored, emptied or replaced, or is corrupt: " + reason);
+        return new StandbyException(Failed.diverged(reason));
     }
 
-    static StandbyException wentBack(long from, long to) {
-        return diverged("its revision has gone back from " + from + " to " + to);
+    Failed toResult() {
+        return new Failed(kind, String.valueOf(getMessage()));
     }
 
     /** Classifies any failure. An unexpected failure counts as {@code REFUSED}. */
@@ -61,7 +56,8 @@ public final class StandbyException extends RuntimeException {
             case StandbyException known -> known;
             case CompletionException e when e.getCause() != null -> of(e.getCause());
             case RpcException e ->
-                new StandbyException(Errors.isTransient(e.status()) ? Kind.TRANSIENT : Kind.REFUSED, describe(e));
+                new StandbyException(
+                        Errors.isTransient(e.status()) ? FailureKind.TRANSIENT : FailureKind.REFUSED, describe(e));
             case CancellationException _ -> transientFailure("the operation was canceled");
             case UncheckedIOException e -> refused(FileErrors.describe(Objects.requireNonNull(e.getCause())));
             default -> refused(failure.toString());

@@ -20,7 +20,7 @@ import dev.nightjar.proto.v1.StandbyStatus;
 import dev.nightjar.proto.v1.VerifyStandbyResponse;
 import dev.nightjar.standby.Standby;
 import dev.nightjar.standby.StandbyException;
-import dev.nightjar.standby.StandbyException.Kind;
+import dev.nightjar.standby.policy.FailureKind;
 import dev.nightjar.state.ProtoParser;
 import dev.nightjar.state.cluster.StandbyRegistry;
 import java.io.UncheckedIOException;
@@ -145,7 +145,7 @@ public final class StandbyRouter implements ReadBarrier.Source {
     private CompletableFuture<ByteBuffer> sendWithRetry(byte request, Duration timeout, long startNanos) {
         return send(request, timeout).exceptionallyCompose(failure -> {
             boolean expired = System.nanoTime() - startNanos > timeout.toNanos() || tasks.isClosed();
-            if (expired || StandbyException.of(failure).kind() != Kind.TRANSIENT) {
+            if (expired || StandbyException.of(failure).kind() != FailureKind.TRANSIENT) {
                 return CompletableFuture.failedFuture(failure);
             }
             return CompletableFuture.runAsync(() -> {}, task -> tasks.executeAfter(PeerQueries.RETRY_MILLIS, task))
@@ -156,19 +156,20 @@ public final class StandbyRouter implements ReadBarrier.Source {
     private CompletableFuture<ByteBuffer> send(byte request, Duration timeout) {
         MemberId leader = raft.status().leader();
         if (leader == null) {
-            return CompletableFuture.failedFuture(new StandbyException(Kind.TRANSIENT, "the standby has no leader"));
+            return CompletableFuture.failedFuture(
+                    new StandbyException(FailureKind.TRANSIENT, "the standby has no leader"));
         }
         CompletableFuture<ByteBuffer> sent = leader.equals(raft.identity().memberId())
                 ? serve(request)
                 : queries.sendOnce(leader, PeerQueries.Topic.STANDBY, ByteBuffer.wrap(new byte[] {request}), timeout);
         return sent.handle((response, failure) -> {
             if (failure != null) {
-                throw new StandbyException(Kind.TRANSIENT, "the standby's leader has not responded");
+                throw new StandbyException(FailureKind.TRANSIENT, "the standby's leader has not responded");
             }
             int outcome = response.get();
             if (outcome != OK) {
                 throw new StandbyException(
-                        outcome == TRANSIENT ? Kind.TRANSIENT : Kind.REFUSED,
+                        outcome == TRANSIENT ? FailureKind.TRANSIENT : FailureKind.REFUSED,
                         StandardCharsets.UTF_8.decode(response).toString());
             }
             return response;
@@ -200,7 +201,7 @@ public final class StandbyRouter implements ReadBarrier.Source {
                     ? message.toByteArray()
                     : String.valueOf(error.getMessage()).getBytes(StandardCharsets.UTF_8);
             return ByteBuffer.allocate(1 + body.length)
-                    .put(error == null ? OK : error.kind() == Kind.TRANSIENT ? TRANSIENT : REFUSED)
+                    .put(error == null ? OK : error.kind() == FailureKind.TRANSIENT ? TRANSIENT : REFUSED)
                     .put(body)
                     .flip();
         });

@@ -11,6 +11,7 @@ import dev.nightjar.services.AccessPolicy;
 import dev.nightjar.services.MethodRegistry;
 import dev.nightjar.services.UnaryCall;
 import dev.nightjar.standby.StandbyException;
+import dev.nightjar.standby.policy.FailureKind;
 import dev.nightjar.wire.memory.RequestReservation;
 import io.grpc.Status;
 import java.util.concurrent.CompletableFuture;
@@ -51,9 +52,8 @@ public final class StandbyServer implements MethodRegistry.Service {
                         return;
                     }
                     StandbyException error = StandbyException.of(failure);
-                    Status code = error.kind() == StandbyException.Kind.TRANSIENT
-                            ? Status.UNAVAILABLE
-                            : Status.FAILED_PRECONDITION;
+                    Status code =
+                            error.kind() == FailureKind.TRANSIENT ? Status.UNAVAILABLE : Status.FAILED_PRECONDITION;
                     call.finish(code.withDescription("nightjar: " + error.getMessage()));
                 }),
                 call.eventLoop());

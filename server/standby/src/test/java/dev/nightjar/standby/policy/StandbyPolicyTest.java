@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.standby;
+package dev.nightjar.standby.policy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
@@ -12,9 +12,9 @@ import dev.nightjar.proto.internal.StandbyState;
 import dev.nightjar.proto.v1.SourceAddress;
 import dev.nightjar.proto.v1.SourceAddress.Outcome;
 import dev.nightjar.proto.v1.StandbyStatus;
-import dev.nightjar.standby.OperationResult.SourceStatus;
-import dev.nightjar.standby.SourceCosts.Baseline;
-import dev.nightjar.standby.StandbySimulation.PastFault;
+import dev.nightjar.standby.policy.OperationResult.SourceStatus;
+import dev.nightjar.standby.policy.SourceCosts.Baseline;
+import dev.nightjar.standby.policy.StandbySimulation.PastFault;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;

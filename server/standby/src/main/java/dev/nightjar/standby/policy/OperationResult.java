@@ -2,31 +2,42 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.standby;
+package dev.nightjar.standby.policy;
 
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.proto.v1.SourceAddress;
 import java.util.List;
 
 /** How an {@link StandbyAction.Operation} has ended. */
-sealed interface OperationResult {
+public sealed interface OperationResult {
 
     enum Done implements OperationResult {
         COMPLETE,
         INCOMPLETE;
 
-        static Done of(boolean complete) {
+        public static Done of(boolean complete) {
             return complete ? COMPLETE : INCOMPLETE;
         }
     }
 
-    record Failed(StandbyException error) implements OperationResult {}
+    /** @param message for operators */
+    record Failed(FailureKind kind, String message) implements OperationResult {
+
+        public static Failed diverged(String reason) {
+            return new Failed(
+                    FailureKind.DIVERGED, "the source was restored, emptied or replaced, or is corrupt: " + reason);
+        }
+
+        public static Failed wentBack(long from, long to) {
+            return diverged("its revision has gone back from " + from + " to " + to);
+        }
+    }
 
     /** @param etcd false if the source is Nightjar */
     record Connected(boolean etcd) implements OperationResult {}
 
     /** No member could be used, and every known address has been tried. */
-    record Unreachable(StandbyException error, List<SourceAddress> addresses) implements OperationResult {}
+    record Unreachable(Failed error, List<SourceAddress> addresses) implements OperationResult {}
 
     /**
      * What the connected member has reported.
@@ -69,5 +80,7 @@ sealed interface OperationResult {
     record AuthRevision(long revision) implements OperationResult {}
 
     /** @param keys a description for operators */
-    record ChangedKeys(String keys) implements OperationResult {}
+    record ChangedKeys(String keys) implements OperationResult {
+        public static final String TOO_MUCH_DATA = "too much data to list the keys";
+    }
 }

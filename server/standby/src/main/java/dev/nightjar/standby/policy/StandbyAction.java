@@ -2,14 +2,14 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.standby;
+package dev.nightjar.standby.policy;
 
 import dev.nightjar.proto.internal.StandbyState;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /** What {@link StandbyPolicy} wants done. An {@link Operation} takes time; the other actions take effect at once. */
-sealed interface StandbyAction {
+public sealed interface StandbyAction {
 
     /** Fails all calls to the source. Changes that have been received are still copied. */
     record Disconnect(String cause) implements StandbyAction {}
@@ -23,7 +23,9 @@ sealed interface StandbyAction {
      * @param refusal null if it has succeeded
      * @param pause for how long neither cluster accepted writes
      */
-    record Respond(@Nullable String refusal, Duration pause) implements StandbyAction {}
+    record Respond(@Nullable String refusal, Duration pause) implements StandbyAction {
+        public static final String NOT_A_COPY = "this cluster has been promoted, and no longer follows its source";
+    }
 
     /**
      * One operation of each task can run at a time, and different tasks run concurrently, so that hashing delays
@@ -47,6 +49,11 @@ sealed interface StandbyAction {
                 case CompareHashes _, CopyPasswords _ -> Task.CHECKS;
                 default -> Task.CONTROL;
             };
+        }
+
+        /** Returns whether a member of the source computes a hash. */
+        default boolean isHash() {
+            return this instanceof CompareHashes || (this instanceof Verify verify && verify.byHash());
         }
     }
 

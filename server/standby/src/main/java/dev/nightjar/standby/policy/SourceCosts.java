@@ -2,9 +2,9 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.standby;
+package dev.nightjar.standby.policy;
 
-import dev.nightjar.standby.OperationResult.SourceStatus;
+import dev.nightjar.standby.policy.OperationResult.SourceStatus;
 import java.time.Duration;
 
 /**
@@ -14,7 +14,7 @@ import java.time.Duration;
  * need (etcd#22264). A hash stops the member from applying writes. A snapshot takes no lock, but while it is open, the
  * database reuses no pages and cannot be defragmented.
  */
-final class SourceCosts {
+public final class SourceCosts {
 
     /** etcd hashes this much in about 30 ms. */
     static final long SMALL_STORE_BYTES = 32 << 20;
@@ -23,7 +23,7 @@ final class SourceCosts {
     static final long BATCH_REVISIONS = 1000;
 
     /** Within both limits, etcd reads the backlog at most ten times, for about 20 ms each. */
-    static final long MAX_BACKLOG_REVISIONS = 10 * BATCH_REVISIONS;
+    public static final long MAX_BACKLOG_REVISIONS = 10 * BATCH_REVISIONS;
 
     static final long MAX_BACKLOG_BYTES = 8 << 20;
 

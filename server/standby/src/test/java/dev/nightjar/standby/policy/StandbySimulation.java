@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.standby;
+package dev.nightjar.standby.policy;
 
 import dev.nightjar.base.FenceIds;
 import dev.nightjar.proto.internal.StandbyState;
@@ -10,15 +10,16 @@ import dev.nightjar.proto.v1.SourceAddress;
 import dev.nightjar.proto.v1.SourceAddress.Outcome;
 import dev.nightjar.proto.v1.StandbyStatus;
 import dev.nightjar.proto.v1.StandbyStatus.State;
-import dev.nightjar.standby.StandbyAction.HashTarget;
-import dev.nightjar.standby.StandbyAction.Operation;
-import dev.nightjar.standby.ModelSource.Link;
-import dev.nightjar.standby.ModelSource.Node;
-import dev.nightjar.standby.OperationResult.Done;
-import dev.nightjar.standby.OperationResult.SourceStatus;
-import dev.nightjar.standby.OperationResult.StreamEnd;
-import dev.nightjar.standby.OperationResult.Verdict;
-import dev.nightjar.standby.StandbyEvent.Request;
+import dev.nightjar.standby.policy.ModelSource.Link;
+import dev.nightjar.standby.policy.ModelSource.Node;
+import dev.nightjar.standby.policy.OperationResult.Done;
+import dev.nightjar.standby.policy.OperationResult.Failed;
+import dev.nightjar.standby.policy.OperationResult.SourceStatus;
+import dev.nightjar.standby.policy.OperationResult.StreamEnd;
+import dev.nightjar.standby.policy.OperationResult.Verdict;
+import dev.nightjar.standby.policy.StandbyAction.HashTarget;
+import dev.nightjar.standby.policy.StandbyAction.Operation;
+import dev.nightjar.standby.policy.StandbyEvent.Request;
 import dev.nightjar.state.cluster.StandbyRegistry;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -36,7 +37,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs {@link StandbyPolicy} against a {@link ModelSource} in simulated time. It takes the place of {@link
+ * Runs {@link StandbyPolicy} against a {@link ModelSource} in simulated time. It takes the place of {@code
  * OperationRunner} and of the Raft log, injects faults, and throws an {@link AssertionError} when a rule is broken:
  *
  * <ul>
@@ -59,6 +60,7 @@ final class StandbySimulation {
     }
 
     private static final long TICK = 200;
+    private static final long CALL_TIMEOUT = 5000;
     private static final long FAULT_MILLIS = Duration.ofMinutes(3).toMillis();
     private static final long RECOVERY_MILLIS = Duration.ofMinutes(40).toMillis();
     private static final long OTHER_FENCE = 777;
@@ -171,7 +173,7 @@ final class StandbySimulation {
     }
 
     private boolean isExact() {
-        return leader.policy.isStreaming()
+        return leader.streaming
                 && leader.watch != null
                 && leader.watch.end == null // a watch that broke during a download is noticed only after it
                 && revision == source.revision
@@ -383,10 +385,11 @@ final class StandbySimulation {
 
     // ---- The leader
 
-    /** One term: the policy, and what {@link OperationRunner} would hold. */
+    /** One term: the policy, and what {@code OperationRunner} would hold. */
     private final class Leader {
         private final long startedAt = now;
-        private StandbyPolicy policy;
+        private final StandbyPolicy policy;
+        private boolean streaming;
         private boolean alive = true;
         private @Nullable Node member;
 
@@ -422,7 +425,7 @@ final class StandbySimulation {
                 log(event);
             }
             StandbyPolicy.Decision decision = policy.decide(event, local());
-            policy = decision.next();
+            streaming = decision.status().streaming();
             for (StandbyAction action : decision.actions()) {
                 log(action);
                 carryOut(action);
@@ -465,7 +468,8 @@ final class StandbySimulation {
                     response = respond;
                 }
                 case StandbyAction.Command command -> commit(command);
-                case StandbyAction.Connect connect -> after(random.nextLong(1, 200), () -> complete(connect, connect()));
+                case StandbyAction.Connect connect ->
+                    after(random.nextLong(1, 200), () -> complete(connect, connect()));
                 case StandbyAction.Follow follow -> follow(follow);
                 case Operation operation -> call(operation);
             }
@@ -476,11 +480,11 @@ final class StandbySimulation {
         }
 
         private static OperationResult lost() {
-            return new OperationResult.Failed(StandbyException.transientFailure("no response"));
+            return new Failed(FailureKind.TRANSIENT, "no response");
         }
 
         private static OperationResult diverged() {
-            return new OperationResult.Failed(StandbyException.diverged("it differs"));
+            return Failed.diverged("it differs");
         }
 
         private void commit(StandbyAction.Command command) {
@@ -574,10 +578,10 @@ final class StandbySimulation {
             boolean rejected = source.nodes.stream().anyMatch(node -> node.link == Link.REJECTS);
             return new OperationResult.Unreachable(
                     source.replaced
-                            ? StandbyException.diverged("another cluster")
+                            ? Failed.diverged("another cluster")
                             : rejected && random.nextBoolean()
-                                    ? StandbyException.refused("rejected")
-                                    : StandbyException.transientFailure("unavailable"),
+                                    ? new Failed(FailureKind.REFUSED, "rejected")
+                                    : new Failed(FailureKind.TRANSIENT, "unavailable"),
                     tried);
         }
 
@@ -613,9 +617,9 @@ final class StandbySimulation {
                 } else if (source.replaced) {
                     finish(operation, diverged());
                 } else if (target.link == Link.REJECTS) {
-                    finish(operation, new OperationResult.Failed(StandbyException.refused("rejected")));
+                    finish(operation, new Failed(FailureKind.REFUSED, "rejected"));
                 } else if (!works(target)) {
-                    after(SourceMember.TIMEOUT.toMillis(), () -> finish(operation, lost()));
+                    after(CALL_TIMEOUT, () -> finish(operation, lost()));
                 } else {
                     OperationResult result = atSource.get();
                     if (result != null) {

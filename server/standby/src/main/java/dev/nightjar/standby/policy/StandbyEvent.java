@@ -2,10 +2,10 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.standby;
+package dev.nightjar.standby.policy;
 
 /** What {@link StandbyPolicy} reacts to. */
-sealed interface StandbyEvent {
+public sealed interface StandbyEvent {
 
     /** Time has passed, or the {@link LocalState} may have changed. */
     record Tick() implements StandbyEvent {}

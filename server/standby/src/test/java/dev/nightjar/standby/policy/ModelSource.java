@@ -2,10 +2,10 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.standby;
+package dev.nightjar.standby.policy;
 
 import dev.nightjar.proto.etcdserverpb.Member;
-import dev.nightjar.standby.OperationResult.SourceStatus;
+import dev.nightjar.standby.policy.OperationResult.SourceStatus;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;

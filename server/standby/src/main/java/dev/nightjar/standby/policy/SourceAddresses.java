@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.standby;
+package dev.nightjar.standby.policy;
 
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.proto.internal.StandbyState;
@@ -16,7 +16,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /** Lists where the source may be reached, and interprets the results of probing those addresses. Stateless. */
-final class SourceAddresses {
+public final class SourceAddresses {
 
     private static final Pattern LOCAL = Pattern.compile("^https?://(localhost|127\\.[\\d.]+|0\\.0\\.0\\.0|\\[::1?]):");
 
@@ -29,7 +29,7 @@ final class SourceAddresses {
      * Returns the endpoints and the URLs that the source's members advertise, without outcomes. The endpoints alone may be a
      * load balancer or only some members. An advertised local address is left out if the source is on other machines.
      */
-    static List<SourceAddress> of(StandbyState state) {
+    public static List<SourceAddress> of(StandbyState state) {
         List<String> endpoints = List.of(state.getStatus().getSource().split(",", -1));
         Map<String, SourceAddress> addresses = new LinkedHashMap<>();
         endpoints.forEach(url -> addresses.put(url, address(url, "", false)));
@@ -63,7 +63,7 @@ final class SourceAddresses {
     }
 
     /** Returns whether two URLs are equal, or differ only in how they name this machine. */
-    static boolean isSame(String url, String other) {
+    public static boolean isSame(String url, String other) {
         return LOCAL.matcher(url).replaceFirst(":").equals(LOCAL.matcher(other).replaceFirst(":"));
     }
 
@@ -110,11 +110,13 @@ final class SourceAddresses {
     }
 
     /** Describes the addresses that respond or accept connections, for an operator. */
-    static String describe(List<SourceAddress> alive) {
-        return alive.stream()
+    static String describe(List<SourceAddress> tried) {
+        String alive = signsOfLife(tried).stream()
                 .map(address -> address.getUrl()
                         + (address.getOutcome() == Outcome.ACCEPTED ? " accepts connections" : " responds")
                         + (address.getError().isEmpty() ? "" : " (" + address.getError() + ")"))
                 .collect(Collectors.joining(", "));
+        return alive + ". If such an address belongs to a proxy or another program, stop that program, or block the"
+                + " standby's access to the address";
     }
 }
