@@ -14,8 +14,9 @@ import dev.nightjar.clientcore.RpcException;
 import dev.nightjar.fs.FileErrors;
 import dev.nightjar.proto.etcdserverpb.WatchResponse;
 import dev.nightjar.proto.v1.Event;
-import dev.nightjar.standby.Result.StreamEnd;
 import dev.nightjar.standby.SourceMember.Responses;
+import dev.nightjar.standby.policy.OperationResult;
+import dev.nightjar.standby.policy.OperationResult.StreamEnd;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -54,7 +55,7 @@ final class EtcdWatch implements AutoCloseable {
     private volatile long receivedRevision;
 
     /** A {@link StreamEnd} or a failure, once no response will be added to the queue. */
-    private volatile @Nullable Result end;
+    private volatile @Nullable OperationResult end;
 
     /**
      * Opens the watch, and starts to read it.
@@ -80,17 +81,17 @@ final class EtcdWatch implements AutoCloseable {
     }
 
     private void run() {
-        Result result = StreamEnd.BEHIND;
+        OperationResult result = StreamEnd.BEHIND;
         try (responses) {
             receive();
         } catch (RpcException e) {
             result = Errors.isResponseTooLarge(e.status())
                     ? StreamEnd.RESPONSE_TOO_LARGE
-                    : new Result.Failed(StandbyException.of(e));
+                    : StandbyException.of(e).toResult();
         } catch (IOException e) {
             LOG.atWarn().addKeyValue("error", FileErrors.describe(e)).log("cannot buffer the source's changes");
         } catch (RuntimeException e) {
-            result = new Result.Failed(StandbyException.of(e));
+            result = StandbyException.of(e).toResult();
         } finally {
             end = result;
             signals.release();
@@ -163,12 +164,12 @@ final class EtcdWatch implements AutoCloseable {
     }
 
     /** Proposes the changes until the watch has ended and the queue is empty, or the standby has no space. */
-    Result copy(StandbyLog log, BooleanSupplier hasSpace) throws IOException, InterruptedException {
+    OperationResult copy(StandbyLog log, BooleanSupplier hasSpace) throws IOException, InterruptedException {
         ChangeWriter writer = new ChangeWriter(log, signals::release);
-        Result result = null;
+        OperationResult result = null;
         while (result == null) {
             log.requireLeading();
-            Result ended = end;
+            OperationResult ended = end;
             byte[] response = queue.poll();
             if (!hasSpace.getAsBoolean()) {
                 stop();

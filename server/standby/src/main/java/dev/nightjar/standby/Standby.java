@@ -11,9 +11,14 @@ import dev.nightjar.config.StandbyConfig;
 import dev.nightjar.proto.internal.StandbyState;
 import dev.nightjar.proto.v1.StandbyStatus;
 import dev.nightjar.proto.v1.StandbyStatus.State;
-import dev.nightjar.standby.StandbyEvent.Request;
-import dev.nightjar.standby.StandbyException.Kind;
-import dev.nightjar.standby.StandbyPolicy.Decision;
+import dev.nightjar.standby.policy.LeaderStatus;
+import dev.nightjar.standby.policy.LocalState;
+import dev.nightjar.standby.policy.SourceAddresses;
+import dev.nightjar.standby.policy.StandbyAction;
+import dev.nightjar.standby.policy.StandbyEvent;
+import dev.nightjar.standby.policy.StandbyEvent.Request;
+import dev.nightjar.standby.policy.StandbyPolicy;
+import dev.nightjar.standby.policy.StandbyPolicy.Decision;
 import dev.nightjar.state.cluster.StandbyRegistry;
 import dev.nightjar.state.lease.Lessor;
 import java.time.Duration;
@@ -42,7 +47,7 @@ public final class Standby implements AutoCloseable {
     private static final Duration FAILURE_DELAY = Duration.ofSeconds(1);
 
     private final @Nullable StandbyConfig config;
-    private final LocalCluster cluster;
+    private final HostCluster cluster;
     private final StandbyRegistry registry;
     private final Snapshots snapshots;
     private final SourceProgress progress = new SourceProgress();
@@ -57,10 +62,10 @@ public final class Standby implements AutoCloseable {
     /** An operator's request. Its result is the duration for which writes were paused. */
     private record PendingRequest(Request request, CompletableFuture<Duration> result) {}
 
-    private record Leadership(StandbyPolicy policy, OperationRunner runner) {}
+    private record Leadership(LeaderStatus status, OperationRunner runner) {}
 
     /** @param config null if this member has no {@code --standby-of} */
-    public Standby(@Nullable StandbyConfig config, LocalCluster cluster) {
+    public Standby(@Nullable StandbyConfig config, HostCluster cluster) {
         this.config = config;
         this.cluster = cluster;
         registry = cluster.registries().standby();
@@ -105,7 +110,7 @@ public final class Standby implements AutoCloseable {
         }
         Leadership current = leadership;
         if (current != null) {
-            current.policy.describe(status);
+            current.status.addTo(status);
         }
         return status.build();
     }
@@ -129,7 +134,7 @@ public final class Standby implements AutoCloseable {
             check.run();
             Leadership current = leadership;
             try {
-                if (current != null && current.policy.isStreaming()) {
+                if (current != null && current.status.streaming()) {
                     long revision = current.runner.readRevision();
                     log.await(() -> log.revision() >= revision, check);
                     return;
@@ -191,7 +196,9 @@ public final class Standby implements AutoCloseable {
         PendingRequest waiting = pending.get();
         if (waiting != null && isFinished()) {
             respond(
-                    waiting.request == Request.VERIFY ? StandbyException.refused(StandbyPolicy.NOT_A_COPY) : null,
+                    waiting.request == Request.VERIFY
+                            ? StandbyException.refused(StandbyAction.Respond.NOT_A_COPY)
+                            : null,
                     Duration.ZERO);
         } else if (waiting != null && closed) {
             respond(StandbyException.transientFailure("the member is stopping"), Duration.ZERO);
@@ -220,7 +227,7 @@ public final class Standby implements AutoCloseable {
                 break;
             } catch (RuntimeException e) {
                 StandbyException cause = StandbyException.of(e);
-                respond(new StandbyException(Kind.TRANSIENT, String.valueOf(cause.getMessage())), Duration.ZERO);
+                respond(StandbyException.transientFailure(String.valueOf(cause.getMessage())), Duration.ZERO);
                 if (log.isLeading()) {
                     LOG.atWarn().setCause(e).log("the standby has failed; retrying");
                 }
@@ -253,8 +260,7 @@ public final class Standby implements AutoCloseable {
                 log.requireLeading();
                 logChanges(before, local.logged().getStatus());
                 Decision decision = policy.decide(Objects.requireNonNullElseGet(event, StandbyEvent.Tick::new), local);
-                policy = decision.next();
-                leadership = new Leadership(policy, runner);
+                leadership = new Leadership(decision.status(), runner);
                 decision.actions().forEach(action -> carryOut(action, runner));
             }
         } finally {
@@ -275,15 +281,15 @@ public final class Standby implements AutoCloseable {
                 lessor.unknownTtlCount());
     }
 
-    private void carryOut(Action action, OperationRunner runner) {
+    private void carryOut(StandbyAction action, OperationRunner runner) {
         switch (action) {
-            case Action.Operation operation -> runner.start(operation);
-            case Action.Disconnect(String cause) -> {
+            case StandbyAction.Operation operation -> runner.start(operation);
+            case StandbyAction.Disconnect(String cause) -> {
                 LOG.atInfo().addKeyValue("cause", cause).log("disconnecting from the source");
                 runner.disconnect();
             }
-            case Action.StopWatch _ -> runner.stopWatch();
-            case Action.Respond(String refusal, Duration pause) ->
+            case StandbyAction.StopWatch _ -> runner.stopWatch();
+            case StandbyAction.Respond(String refusal, Duration pause) ->
                 respond(refusal == null ? null : StandbyException.refused(refusal), pause);
         }
     }

@@ -11,7 +11,7 @@ import dev.nightjar.formats.snapshot.StateSize;
 import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.replication.RaftStatus;
 import dev.nightjar.replication.WritePath;
-import dev.nightjar.standby.LocalCluster;
+import dev.nightjar.standby.HostCluster;
 import dev.nightjar.state.apply.CommandType;
 import dev.nightjar.state.apply.Registries;
 import dev.nightjar.state.apply.Result;
@@ -32,7 +32,7 @@ public record StandbyHost(
         Path directory,
         String etcdVersion,
         LongSupplier clock)
-        implements LocalCluster {
+        implements HostCluster {
 
     /**
      * Besides the downloaded file, a snapshot needs disk space three times: in the Raft log, as a staged file, and in

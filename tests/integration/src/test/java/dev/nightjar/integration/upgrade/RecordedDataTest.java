@@ -16,7 +16,7 @@ import dev.nightjar.integration.driver.ApiClient;
 import dev.nightjar.integration.driver.Await;
 import dev.nightjar.integration.driver.FreshServer;
 import dev.nightjar.integration.upgrade.DataSet.Kind;
-import dev.nightjar.mvcc.HistoryDigest;
+import dev.nightjar.mvcc.hash.HistoryDigest;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.v1.LogEntry;
 import dev.nightjar.proto.v1.PromoteStandbyRequest;

@@ -2,18 +2,19 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.standby;
+package dev.nightjar.standby.policy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.nightjar.proto.internal.StandbyState;
 import dev.nightjar.proto.v1.SourceAddress;
 import dev.nightjar.proto.v1.SourceAddress.Outcome;
 import dev.nightjar.proto.v1.StandbyStatus;
-import dev.nightjar.standby.Result.SourceStatus;
-import dev.nightjar.standby.SourceCosts.Baseline;
-import dev.nightjar.standby.StandbySimulation.PastFault;
+import dev.nightjar.standby.policy.OperationResult.SourceStatus;
+import dev.nightjar.standby.policy.SourceCosts.Baseline;
+import dev.nightjar.standby.policy.StandbySimulation.PastFault;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -72,6 +73,18 @@ class StandbyPolicyTest {
                 .isTrue();
         assertThat(SourceCosts.isBacklogSmall(source, 100, new Baseline(2000 << 20, 100)))
                 .isFalse();
+    }
+
+    @Test
+    void member_urls_that_release_0_4_has_stored_are_tried() {
+        StandbyState stored = StandbyState.newBuilder()
+                .setStatus(StandbyStatus.newBuilder().setSource("http://service:2379"))
+                .addMemberUrls("http://a:2379")
+                .build();
+
+        assertThat(SourceAddresses.of(stored))
+                .extracting(SourceAddress::getUrl)
+                .containsExactly("http://service:2379", "http://a:2379");
     }
 
     @ParameterizedTest

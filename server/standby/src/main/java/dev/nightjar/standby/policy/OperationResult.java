@@ -2,31 +2,42 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-package dev.nightjar.standby;
+package dev.nightjar.standby.policy;
 
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.proto.v1.SourceAddress;
 import java.util.List;
 
-/** How an {@link Action.Operation} has ended. */
-sealed interface Result {
+/** How an {@link StandbyAction.Operation} has ended. */
+public sealed interface OperationResult {
 
-    enum Done implements Result {
+    enum Done implements OperationResult {
         COMPLETE,
         INCOMPLETE;
 
-        static Done of(boolean complete) {
+        public static Done of(boolean complete) {
             return complete ? COMPLETE : INCOMPLETE;
         }
     }
 
-    record Failed(StandbyException error) implements Result {}
+    /** @param message for operators */
+    record Failed(FailureKind kind, String message) implements OperationResult {
+
+        public static Failed diverged(String reason) {
+            return new Failed(
+                    FailureKind.DIVERGED, "the source was restored, emptied or replaced, or is corrupt: " + reason);
+        }
+
+        public static Failed wentBack(long from, long to) {
+            return diverged("its revision has gone back from " + from + " to " + to);
+        }
+    }
 
     /** @param etcd false if the source is Nightjar */
-    record Connected(boolean etcd) implements Result {}
+    record Connected(boolean etcd) implements OperationResult {}
 
     /** No member could be used, and every known address has been tried. */
-    record Unreachable(StandbyException error, List<SourceAddress> addresses) implements Result {}
+    record Unreachable(Failed error, List<SourceAddress> addresses) implements OperationResult {}
 
     /**
      * What the connected member has reported.
@@ -47,10 +58,10 @@ sealed interface Result {
             List<Long> fences,
             List<Member> members,
             boolean acceptsWrites)
-            implements Result {}
+            implements OperationResult {}
 
     /** The result of a comparison. If the data differs, the operation fails instead. */
-    enum Verdict implements Result {
+    enum Verdict implements OperationResult {
         EQUAL,
         /** The source has compacted what would be compared. */
         UNKNOWN,
@@ -58,7 +69,7 @@ sealed interface Result {
     }
 
     /** Why a stream of changes has ended although the source works. */
-    enum StreamEnd implements Result {
+    enum StreamEnd implements OperationResult {
         /** The watch was canceled, because it was behind or the standby did not read it. */
         BEHIND,
         RESPONSE_TOO_LARGE,
@@ -66,8 +77,10 @@ sealed interface Result {
     }
 
     /** The source's auth revision when its permissions were last copied. */
-    record AuthRevision(long revision) implements Result {}
+    record AuthRevision(long revision) implements OperationResult {}
 
     /** @param keys a description for operators */
-    record ChangedKeys(String keys) implements Result {}
+    record ChangedKeys(String keys) implements OperationResult {
+        public static final String TOO_MUCH_DATA = "too much data to list the keys";
+    }
 }

@@ -17,6 +17,8 @@ import dev.nightjar.fs.FileErrors;
 import dev.nightjar.proto.internal.StandbyState;
 import dev.nightjar.proto.v1.SourceAddress;
 import dev.nightjar.proto.v1.SourceAddress.Outcome;
+import dev.nightjar.standby.policy.FailureKind;
+import dev.nightjar.standby.policy.SourceAddresses;
 import io.grpc.Metadata;
 import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
@@ -39,7 +41,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** Opens connections to the members of the source.  Thread-safe. */
-final class Source implements AutoCloseable {
+final class SourceCluster implements AutoCloseable {
 
     /** How long a follower may take to respond once the leader has. */
     private static final Duration FOLLOWER_TIMEOUT = Duration.ofSeconds(1);
@@ -72,7 +74,7 @@ final class Source implements AutoCloseable {
         }
     }
 
-    Source(StandbyConfig config, StandbyState state, long ownClusterId) {
+    SourceCluster(StandbyConfig config, StandbyState state, long ownClusterId) {
         this.ownClusterId = ownClusterId;
         endpoints = config.endpoints();
         boolean tls = endpoints.getFirst().startsWith("https:");
@@ -211,14 +213,14 @@ final class Source implements AutoCloseable {
         boolean sourceExists =
                 failed.stream().anyMatch(candidate -> candidate.member != null && candidate.member.memberId() != 0);
         SortedSet<String> reasons = new TreeSet<>();
-        StandbyException.Kind kind = StandbyException.Kind.TRANSIENT;
+        FailureKind kind = FailureKind.TRANSIENT;
         for (Candidate candidate : failed) {
             StandbyException error = Objects.requireNonNull(candidate.error);
-            if (error.kind() == StandbyException.Kind.DIVERGED && !sourceExists) {
+            if (error.kind() == FailureKind.DIVERGED && !sourceExists) {
                 return error;
             }
-            if (error.kind() == StandbyException.Kind.REFUSED) {
-                kind = StandbyException.Kind.REFUSED; // such as a wrong password, which the source would hash each time
+            if (error.kind() == FailureKind.REFUSED) {
+                kind = FailureKind.REFUSED; // such as a wrong password, which the source would hash each time
             }
             reasons.add(candidate.endpoint + " (" + error.getMessage() + ")");
         }
