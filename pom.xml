@@ -5,7 +5,7 @@
 
   <groupId>dev.nightjar</groupId>
   <artifactId>nightjar</artifactId>
-  <version>0.5.0</version>
+  <version>0.6.0</version>
   <packaging>pom</packaging>
   <name>Nightjar</name>
   <description>A replicated key-value server that implements the etcd v3 API, with a focus on watches.</description>
@@ -58,7 +58,7 @@
     <maven.compiler.release>25</maven.compiler.release>
     <maven.compiler.testRelease>25</maven.compiler.testRelease>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <project.build.outputTimestamp>2027-01-05T00:00:00Z</project.build.outputTimestamp>
+    <project.build.outputTimestamp>2027-01-10T00:00:00Z</project.build.outputTimestamp>
 
     <!-- Runtime dependencies -->
     <protobuf.version>4.37.1</protobuf.version>

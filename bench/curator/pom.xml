@@ -17,12 +17,12 @@
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-embedded</artifactId>
-      <version>0.5.0</version>
+      <version>0.6.0</version>
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-client</artifactId>
-      <version>0.5.0</version>
+      <version>0.6.0</version>
     </dependency>
     <dependency>
       <groupId>org.apache.curator</groupId>

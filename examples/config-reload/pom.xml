@@ -16,7 +16,7 @@
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-embedded</artifactId>
-      <version>0.5.0</version>
+      <version>0.6.0</version>
     </dependency>
     <dependency>
       <groupId>ch.qos.logback</groupId>

@@ -22,12 +22,12 @@
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-spring-boot-starter</artifactId>
-      <version>0.5.0</version>
+      <version>0.6.0</version>
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-embedded</artifactId>
-      <version>0.5.0</version>
+      <version>0.6.0</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>

@@ -22,13 +22,13 @@
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-junit</artifactId>
-      <version>0.5.0</version>
+      <version>0.6.0</version>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-runtime</artifactId>
-      <version>0.5.0</version>
+      <version>0.6.0</version>
       <classifier>${os.detected.classifier}</classifier>
       <scope>test</scope>
     </dependency>

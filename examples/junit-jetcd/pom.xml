@@ -21,7 +21,7 @@
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-junit</artifactId>
-      <version>0.5.0</version>
+      <version>0.6.0</version>
       <scope>test</scope>
     </dependency>
     <dependency>

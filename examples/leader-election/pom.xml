@@ -16,12 +16,12 @@
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-client</artifactId>
-      <version>0.5.0</version>
+      <version>0.6.0</version>
     </dependency>
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-junit</artifactId>
-      <version>0.5.0</version>
+      <version>0.6.0</version>
       <scope>test</scope>
     </dependency>
     <dependency>

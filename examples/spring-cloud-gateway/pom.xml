@@ -30,7 +30,7 @@
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-spring-boot-starter</artifactId>
-      <version>0.5.0</version>
+      <version>0.6.0</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.cloud</groupId>
@@ -52,7 +52,7 @@
     <dependency>
       <groupId>dev.nightjar</groupId>
       <artifactId>nightjar-junit</artifactId>
-      <version>0.5.0</version>
+      <version>0.6.0</version>
       <scope>test</scope>
     </dependency>
   </dependencies>

@@ -6,7 +6,7 @@
   <parent>
     <groupId>dev.nightjar</groupId>
     <artifactId>nightjar</artifactId>
-    <version>0.5.0</version>
+    <version>0.6.0</version>
     <relativePath>../../pom.xml</relativePath>
   </parent>
 
@@ -224,9 +224,10 @@
               <forkCount>2</forkCount>
               <includes>
                 <include>dev/nightjar/integration/SmokeTest.java</include>
-                <include>dev/nightjar/integration/check/*Test.java</include>
+                <include>dev/nightjar/integration/support/check/*Test.java</include>
                 <include>dev/nightjar/integration/layering/*Test.java</include>
-                <include>dev/nightjar/integration/store/*Test.java</include>
+                <include>dev/nightjar/integration/manual/*Test.java</include>
+                <include>dev/nightjar/integration/javaclient/store/*Test.java</include>
               </includes>
             </configuration>
           </plugin>

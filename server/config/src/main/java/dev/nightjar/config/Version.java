@@ -6,7 +6,7 @@ package dev.nightjar.config;
 
 /** Version constants. */
 public final class Version {
-    public static final String NIGHTJAR = "0.5.0";
+    public static final String NIGHTJAR = "0.6.0";
 
     /** The etcd release that Nightjar is compatible with, reported to clients as the server version. */
     public static final String ETCD = "3.7.3";

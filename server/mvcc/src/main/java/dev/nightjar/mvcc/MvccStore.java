@@ -25,7 +25,6 @@ public final class MvccStore extends StoreWriter implements AutoCloseable {
     /** The largest revision that the index can represent. */
     public static final long MAX_REVISION = (1L << 47) - 1;
 
-
     private MvccStore(StoreState initial, BatchPermit batchPermit, Executor background) {
         super(initial, batchPermit, background);
     }

@@ -53,8 +53,6 @@ public final class StoreRestore implements RestoreSource {
             Buckets.AUTH_ROLES,
             Buckets.STAMPS);
 
-
-
     /** Null for an empty store. */
     private final @Nullable Database source;
 

@@ -88,7 +88,8 @@ public final class ReplicaRole {
 
     private void onRejected(ApiError error, CompletableFuture<Void> converted) {
         switch (error) {
-            case MEMBER_NOT_LEARNER -> converted.completeExceptionally(new IllegalStateException(Bootstrapper.voterMessage(self)));
+            case MEMBER_NOT_LEARNER ->
+                converted.completeExceptionally(new IllegalStateException(Bootstrapper.voterMessage(self)));
             case TOO_MANY_REPLICAS, MEMBER_NOT_FOUND, STOPPED ->
                 converted.completeExceptionally(new IllegalStateException(error.text()));
             default -> {

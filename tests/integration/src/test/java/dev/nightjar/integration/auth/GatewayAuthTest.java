@@ -7,12 +7,12 @@ package dev.nightjar.integration.auth;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonParser;
-import dev.nightjar.integration.driver.Accounts;
-import dev.nightjar.integration.driver.CertificateFiles;
-import dev.nightjar.integration.driver.FreshServer;
-import dev.nightjar.integration.driver.OnEveryServer;
-import dev.nightjar.integration.driver.SecurityMode;
-import dev.nightjar.integration.driver.ServerKind;
+import dev.nightjar.integration.support.driver.Accounts;
+import dev.nightjar.integration.support.driver.CertificateFiles;
+import dev.nightjar.integration.support.driver.FreshServer;
+import dev.nightjar.integration.support.driver.OnEveryServer;
+import dev.nightjar.integration.support.driver.SecurityMode;
+import dev.nightjar.integration.support.driver.ServerKind;
 import java.io.InputStream;
 import java.net.URI;
 import java.net.http.HttpClient;

@@ -7,12 +7,12 @@ package dev.nightjar.integration.auth;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.integration.driver.Accounts;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.FreshServer;
-import dev.nightjar.integration.driver.OnEveryServer;
-import dev.nightjar.integration.driver.ServerKind;
-import dev.nightjar.integration.driver.WatchCall;
+import dev.nightjar.integration.support.driver.Accounts;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.FreshServer;
+import dev.nightjar.integration.support.driver.OnEveryServer;
+import dev.nightjar.integration.support.driver.ServerKind;
+import dev.nightjar.integration.support.driver.WatchCall;
 import dev.nightjar.proto.authpb.Permission;
 import dev.nightjar.proto.etcdserverpb.AuthDisableRequest;
 import dev.nightjar.proto.etcdserverpb.AuthEnableRequest;

@@ -5,8 +5,8 @@
 package dev.nightjar.integration.auth;
 
 import com.google.protobuf.MessageLite;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.BytesCall;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.BytesCall;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.Metadata;

@@ -7,12 +7,12 @@ package dev.nightjar.integration.auth;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.integration.driver.Accounts;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.ClusterSize;
-import dev.nightjar.integration.driver.FreshServer;
-import dev.nightjar.integration.driver.OnEveryServer;
-import dev.nightjar.integration.driver.ServerKind;
+import dev.nightjar.integration.support.driver.Accounts;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.ClusterSize;
+import dev.nightjar.integration.support.driver.FreshServer;
+import dev.nightjar.integration.support.driver.OnEveryServer;
+import dev.nightjar.integration.support.driver.ServerKind;
 import dev.nightjar.proto.etcdserverpb.AuthUserAddRequest;
 import dev.nightjar.proto.etcdserverpb.AuthUserChangePasswordRequest;
 import dev.nightjar.proto.etcdserverpb.AuthenticateRequest;

@@ -6,13 +6,13 @@ package dev.nightjar.integration.auth;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.integration.driver.Accounts;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.FreshServer;
-import dev.nightjar.integration.driver.OnEveryServer;
-import dev.nightjar.integration.driver.ServerKind;
-import dev.nightjar.integration.driver.WatchCall;
+import dev.nightjar.integration.support.driver.Accounts;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.FreshServer;
+import dev.nightjar.integration.support.driver.OnEveryServer;
+import dev.nightjar.integration.support.driver.ServerKind;
+import dev.nightjar.integration.support.driver.WatchCall;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;

@@ -4,7 +4,7 @@
  */
 /**
  * Authentication, authorization and TLS tests that involve timing, streams or restarts. The per-method permission
- * checks are in the {@code auth*.txt} scripts of package {@code compat}. Start reading at {@code TokenTest}.
+ * checks are in the {@code auth*.txt} scripts of {@code KvCompatTest}. Start reading at {@code TokenTest}.
  */
 @NullMarked
 package dev.nightjar.integration.auth;

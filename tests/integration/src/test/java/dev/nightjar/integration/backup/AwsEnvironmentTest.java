@@ -6,9 +6,9 @@ package dev.nightjar.integration.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.integration.driver.CertificateFiles;
-import dev.nightjar.integration.driver.Commands;
-import dev.nightjar.integration.driver.NightjarProcess;
+import dev.nightjar.integration.support.driver.CertificateFiles;
+import dev.nightjar.integration.support.driver.Commands;
+import dev.nightjar.integration.support.driver.NightjarProcess;
 import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;

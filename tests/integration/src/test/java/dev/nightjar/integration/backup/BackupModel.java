@@ -6,7 +6,7 @@ package dev.nightjar.integration.backup;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.backup.RestoreTarget;
-import dev.nightjar.integration.driver.ApiClient;
+import dev.nightjar.integration.support.driver.ApiClient;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.mvccpb.KeyValue;
 import dev.nightjar.proto.v1.Author;

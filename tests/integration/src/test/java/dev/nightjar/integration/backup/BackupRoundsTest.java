@@ -5,8 +5,8 @@
 package dev.nightjar.integration.backup;
 
 import dev.nightjar.config.ArchiveUrl;
-import dev.nightjar.integration.driver.Seeds;
-import dev.nightjar.integration.fault.injection.InProcessCluster;
+import dev.nightjar.integration.support.driver.Seeds;
+import dev.nightjar.integration.support.faults.InProcessCluster;
 import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.LocalCluster;
 import java.io.IOException;

@@ -5,9 +5,9 @@
 package dev.nightjar.integration.backup;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.fault.injection.TestedCluster;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.faults.TestedCluster;
 import dev.nightjar.proto.authpb.Permission;
 import dev.nightjar.proto.etcdserverpb.AuthRoleAddRequest;
 import dev.nightjar.proto.etcdserverpb.AuthRoleDeleteRequest;

@@ -10,11 +10,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.nightjar.backup.Branch;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.Seeds;
-import dev.nightjar.integration.driver.ServerHttp;
-import dev.nightjar.integration.fault.injection.Operator;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.Seeds;
+import dev.nightjar.integration.support.driver.ServerHttp;
+import dev.nightjar.integration.support.faults.Operator;
 import dev.nightjar.proto.etcdserverpb.HashKVRequest;
 import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.ClusterSettings;

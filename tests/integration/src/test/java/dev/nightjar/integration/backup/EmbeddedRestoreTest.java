@@ -7,7 +7,7 @@ package dev.nightjar.integration.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.Nightjar;
-import dev.nightjar.integration.driver.Ports;
+import dev.nightjar.integration.support.driver.Ports;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;

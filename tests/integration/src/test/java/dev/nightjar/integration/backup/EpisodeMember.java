@@ -6,10 +6,10 @@ package dev.nightjar.integration.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.NightjarProcess;
-import dev.nightjar.integration.driver.S3Server;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.NightjarProcess;
+import dev.nightjar.integration.support.driver.S3Server;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import io.grpc.StatusRuntimeException;
 import java.nio.file.Path;

@@ -7,8 +7,8 @@ package dev.nightjar.integration.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.backup.Branch;
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.fault.injection.Operator;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.faults.Operator;
 import dev.nightjar.proto.etcdserverpb.MemberListRequest;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -6,7 +6,7 @@ package dev.nightjar.integration.backup;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
-import dev.nightjar.integration.driver.Await;
+import dev.nightjar.integration.support.driver.Await;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -7,11 +7,11 @@ package dev.nightjar.integration.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.ctl.Ctl;
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.Cluster;
-import dev.nightjar.integration.driver.Commands;
-import dev.nightjar.integration.driver.ServerKind;
-import dev.nightjar.integration.driver.ServerUnderTest;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.Cluster;
+import dev.nightjar.integration.support.driver.Commands;
+import dev.nightjar.integration.support.driver.ServerKind;
+import dev.nightjar.integration.support.driver.ServerUnderTest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -6,8 +6,8 @@ package dev.nightjar.integration.backup;
 
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.nightjar.integration.driver.FreshServer;
-import dev.nightjar.integration.driver.SmallDisk;
+import dev.nightjar.integration.support.driver.FreshServer;
+import dev.nightjar.integration.support.driver.SmallDisk;
 import java.io.IOException;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;

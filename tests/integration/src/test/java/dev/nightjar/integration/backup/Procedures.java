@@ -4,12 +4,12 @@
  */
 package dev.nightjar.integration.backup;
 
-import dev.nightjar.integration.driver.Commands;
-import dev.nightjar.integration.driver.EtcdBinaries;
-import dev.nightjar.integration.driver.FreshServer;
-import dev.nightjar.integration.driver.NightjarProcess;
-import dev.nightjar.integration.driver.Ports;
-import dev.nightjar.integration.driver.ToolCache;
+import dev.nightjar.integration.support.driver.Commands;
+import dev.nightjar.integration.support.driver.EtcdBinaries;
+import dev.nightjar.integration.support.driver.FreshServer;
+import dev.nightjar.integration.support.driver.NightjarProcess;
+import dev.nightjar.integration.support.driver.Ports;
+import dev.nightjar.integration.support.driver.ToolCache;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.integration.backup;
 
-import dev.nightjar.integration.driver.EtcdBinaries;
-import dev.nightjar.integration.driver.FreshServer;
+import dev.nightjar.integration.support.driver.EtcdBinaries;
+import dev.nightjar.integration.support.driver.FreshServer;
 import java.io.IOException;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.condition.EnabledOnOs;

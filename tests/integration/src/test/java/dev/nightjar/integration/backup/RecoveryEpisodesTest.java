@@ -6,8 +6,8 @@ package dev.nightjar.integration.backup;
 
 import static org.junit.jupiter.api.Assertions.assertAll;
 
-import dev.nightjar.integration.driver.FreshServer;
-import dev.nightjar.integration.driver.Seeds;
+import dev.nightjar.integration.support.driver.FreshServer;
+import dev.nightjar.integration.support.driver.Seeds;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

@@ -7,8 +7,8 @@ package dev.nightjar.integration.backup;
 import static org.junit.jupiter.api.Assertions.assertAll;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
-import dev.nightjar.integration.driver.EtcdBinaries;
-import dev.nightjar.integration.driver.Seeds;
+import dev.nightjar.integration.support.driver.EtcdBinaries;
+import dev.nightjar.integration.support.driver.Seeds;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;

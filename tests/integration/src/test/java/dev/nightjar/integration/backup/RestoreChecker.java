@@ -15,7 +15,7 @@ import dev.nightjar.backup.Catalog;
 import dev.nightjar.backup.Restore;
 import dev.nightjar.backup.RestoreTarget;
 import dev.nightjar.backup.ScratchStore;
-import dev.nightjar.integration.driver.ApiClient;
+import dev.nightjar.integration.support.driver.ApiClient;
 import dev.nightjar.mvcc.StoreReader;
 import dev.nightjar.mvcc.read.RangeQuery;
 import dev.nightjar.proto.authpb.Role;

@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
-import dev.nightjar.integration.driver.ApiClient;
+import dev.nightjar.integration.support.driver.ApiClient;
 import dev.nightjar.proto.mvccpb.Event;
 import dev.nightjar.proto.mvccpb.KeyValue;
 import dev.nightjar.proto.v1.SubscribeRequest;

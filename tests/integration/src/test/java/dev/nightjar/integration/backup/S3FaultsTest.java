@@ -9,8 +9,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.nightjar.backup.objectstore.ObjectStore;
 import dev.nightjar.config.ArchiveUrl;
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.S3Server;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.S3Server;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.Socket;

@@ -9,8 +9,8 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.Await;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.Await;
 import dev.nightjar.proto.authpb.UserAddOptions;
 import dev.nightjar.proto.etcdserverpb.AuthUserAddRequest;
 import dev.nightjar.proto.etcdserverpb.AuthUserDeleteRequest;

@@ -8,12 +8,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.integration.driver.Accounts;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.FreshServer;
-import dev.nightjar.integration.driver.OnEveryServer;
-import dev.nightjar.integration.driver.ServerHttp;
-import dev.nightjar.integration.driver.ServerKind;
+import dev.nightjar.integration.support.driver.Accounts;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.FreshServer;
+import dev.nightjar.integration.support.driver.OnEveryServer;
+import dev.nightjar.integration.support.driver.ServerHttp;
+import dev.nightjar.integration.support.driver.ServerKind;
 import dev.nightjar.proto.etcdserverpb.SnapshotRequest;
 import dev.nightjar.proto.etcdserverpb.SnapshotResponse;
 import java.security.MessageDigest;

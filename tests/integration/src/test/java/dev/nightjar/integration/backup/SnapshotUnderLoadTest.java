@@ -7,12 +7,12 @@ package dev.nightjar.integration.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.FreshServer;
-import dev.nightjar.integration.driver.ServerHttp;
-import dev.nightjar.integration.driver.ServerKind;
-import dev.nightjar.integration.driver.ServerUnderTest;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.FreshServer;
+import dev.nightjar.integration.support.driver.ServerHttp;
+import dev.nightjar.integration.support.driver.ServerKind;
+import dev.nightjar.integration.support.driver.ServerUnderTest;
 import dev.nightjar.proto.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.proto.etcdserverpb.PutRequest;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;

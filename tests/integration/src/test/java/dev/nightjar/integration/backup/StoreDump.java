@@ -7,8 +7,8 @@ package dev.nightjar.integration.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.WatchCall;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.WatchCall;
 import dev.nightjar.proto.etcdserverpb.AuthRoleGetRequest;
 import dev.nightjar.proto.etcdserverpb.AuthRoleListRequest;
 import dev.nightjar.proto.etcdserverpb.AuthStatusRequest;

@@ -6,9 +6,9 @@ package dev.nightjar.integration.console;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.integration.driver.Commands;
-import dev.nightjar.integration.driver.ServerUnderTest;
-import dev.nightjar.integration.driver.ToolCache;
+import dev.nightjar.integration.support.driver.Commands;
+import dev.nightjar.integration.support.driver.ServerUnderTest;
+import dev.nightjar.integration.support.driver.ToolCache;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.Writer;

@@ -11,8 +11,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.gson.JsonObject;
-import dev.nightjar.integration.driver.Helm;
-import dev.nightjar.integration.driver.ToolCache;
+import dev.nightjar.integration.support.driver.Helm;
+import dev.nightjar.integration.support.driver.ToolCache;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

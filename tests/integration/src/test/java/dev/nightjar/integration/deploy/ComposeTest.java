@@ -7,9 +7,9 @@ package dev.nightjar.integration.deploy;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.Commands;
-import dev.nightjar.integration.driver.ServerHttp;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.Commands;
+import dev.nightjar.integration.support.driver.ServerHttp;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.integration.deploy;
 
-import dev.nightjar.integration.driver.Commands;
+import dev.nightjar.integration.support.driver.Commands;
 import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;

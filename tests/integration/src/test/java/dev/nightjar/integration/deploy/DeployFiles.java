@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.gson.Gson;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
-import dev.nightjar.integration.driver.ToolCache;
+import dev.nightjar.integration.support.driver.ToolCache;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

@@ -11,10 +11,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.CertificateFiles;
-import dev.nightjar.integration.driver.Commands;
-import dev.nightjar.integration.driver.EtcdBinaries;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.CertificateFiles;
+import dev.nightjar.integration.support.driver.Commands;
+import dev.nightjar.integration.support.driver.EtcdBinaries;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -7,9 +7,9 @@ package dev.nightjar.integration.deploy;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.integration.driver.Helm;
-import dev.nightjar.integration.driver.S3Server;
-import dev.nightjar.integration.driver.ToolCache;
+import dev.nightjar.integration.support.driver.Helm;
+import dev.nightjar.integration.support.driver.S3Server;
+import dev.nightjar.integration.support.driver.ToolCache;
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;
 import java.io.IOException;

@@ -9,10 +9,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.integration.backup.Restores;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.Relay;
-import dev.nightjar.integration.driver.WatchCall;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.Relay;
+import dev.nightjar.integration.support.driver.WatchCall;
 import dev.nightjar.proto.v1.AdminGrpc;
 import dev.nightjar.proto.v1.PromoteStandbyRequest;
 import dev.nightjar.proto.v1.VerifyStandbyRequest;

@@ -6,7 +6,7 @@ package dev.nightjar.integration.deploy;
 
 import static org.junit.jupiter.api.Assertions.assertAll;
 
-import dev.nightjar.integration.driver.ApiClient;
+import dev.nightjar.integration.support.driver.ApiClient;
 import dev.nightjar.proto.etcdserverpb.AlarmRequest;
 import dev.nightjar.proto.etcdserverpb.AlarmRequest.AlarmAction;
 import dev.nightjar.proto.etcdserverpb.AlarmType;

@@ -7,9 +7,9 @@ package dev.nightjar.integration.deploy;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonPrimitive;
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.Commands;
-import dev.nightjar.integration.driver.Helm;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.Commands;
+import dev.nightjar.integration.support.driver.Helm;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -6,7 +6,7 @@ package dev.nightjar.integration.deploy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.integration.driver.Commands;
+import dev.nightjar.integration.support.driver.Commands;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

@@ -4,18 +4,18 @@
  */
 package dev.nightjar.integration.deploy;
 
-import static dev.nightjar.integration.driver.ServerUnderTest.START_TIMEOUT;
+import static dev.nightjar.integration.support.driver.ServerUnderTest.START_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.integration.driver.ClusterSize;
-import dev.nightjar.integration.driver.Commands;
-import dev.nightjar.integration.driver.EtcdBinaries;
-import dev.nightjar.integration.driver.FreshServer;
-import dev.nightjar.integration.driver.Installation;
-import dev.nightjar.integration.driver.OnEveryServer;
-import dev.nightjar.integration.driver.Ports;
-import dev.nightjar.integration.driver.ProcessOutput;
-import dev.nightjar.integration.driver.ServerKind;
+import dev.nightjar.integration.support.driver.ClusterSize;
+import dev.nightjar.integration.support.driver.Commands;
+import dev.nightjar.integration.support.driver.EtcdBinaries;
+import dev.nightjar.integration.support.driver.FreshServer;
+import dev.nightjar.integration.support.driver.Installation;
+import dev.nightjar.integration.support.driver.OnEveryServer;
+import dev.nightjar.integration.support.driver.Ports;
+import dev.nightjar.integration.support.driver.ProcessOutput;
+import dev.nightjar.integration.support.driver.ServerKind;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

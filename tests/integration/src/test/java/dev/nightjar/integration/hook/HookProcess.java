@@ -7,9 +7,9 @@ package dev.nightjar.integration.hook;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.Commands;
-import dev.nightjar.integration.driver.Installation;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.Commands;
+import dev.nightjar.integration.support.driver.Installation;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

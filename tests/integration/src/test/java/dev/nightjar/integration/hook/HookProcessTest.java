@@ -6,9 +6,9 @@ package dev.nightjar.integration.hook;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.ServerKind;
-import dev.nightjar.integration.driver.ServerUnderTest;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.ServerKind;
+import dev.nightjar.integration.support.driver.ServerUnderTest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -7,8 +7,8 @@ package dev.nightjar.integration.javaclient;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.client.NightjarClient;
-import dev.nightjar.integration.driver.Commands;
-import dev.nightjar.integration.driver.Ports;
+import dev.nightjar.integration.support.driver.Commands;
+import dev.nightjar.integration.support.driver.Ports;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.integration.javaclient;
 
-import dev.nightjar.integration.driver.Deployment;
+import dev.nightjar.integration.support.driver.Deployment;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 

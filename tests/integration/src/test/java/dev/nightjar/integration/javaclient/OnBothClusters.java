@@ -4,8 +4,8 @@
  */
 package dev.nightjar.integration.javaclient;
 
-import dev.nightjar.integration.driver.Deployment;
-import dev.nightjar.integration.driver.ServerKind;
+import dev.nightjar.integration.support.driver.Deployment;
+import dev.nightjar.integration.support.driver.ServerKind;
 import java.io.IOException;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;

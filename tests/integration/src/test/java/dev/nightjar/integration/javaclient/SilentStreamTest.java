@@ -8,10 +8,10 @@ import static dev.nightjar.integration.javaclient.ClientFixture.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.nightjar.client.NightjarClient;
-import dev.nightjar.integration.driver.Deployment;
-import dev.nightjar.integration.driver.ProxyProcess;
-import dev.nightjar.integration.driver.Relay;
-import dev.nightjar.integration.driver.ServerUnderTest;
+import dev.nightjar.integration.support.driver.Deployment;
+import dev.nightjar.integration.support.driver.ProxyProcess;
+import dev.nightjar.integration.support.driver.Relay;
+import dev.nightjar.integration.support.driver.ServerUnderTest;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -18,7 +18,7 @@ import dev.nightjar.SubscriptionMessage;
 import dev.nightjar.Watch;
 import dev.nightjar.WatchBatch;
 import dev.nightjar.WatchListener;
-import dev.nightjar.integration.driver.Await;
+import dev.nightjar.integration.support.driver.Await;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;

@@ -11,7 +11,7 @@ import dev.nightjar.Op;
 import dev.nightjar.OutcomeUnknownException;
 import dev.nightjar.Store;
 import dev.nightjar.UnavailableException;
-import dev.nightjar.integration.driver.Await;
+import dev.nightjar.integration.support.driver.Await;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

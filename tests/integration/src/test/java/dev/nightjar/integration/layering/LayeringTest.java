@@ -296,7 +296,8 @@ class LayeringTest {
                 .resideOutsideOfPackage(ROOT + "mvcc..")
                 .should()
                 .dependOnClassesThat()
-                .haveNameMatching(".*\\.mvcc\\.\\w+\\.(PublishedState|ReadScope|RangeReader|StoreChanges|CompactionHashes)\\b.*")
+                .haveNameMatching(
+                        ".*\\.mvcc\\.\\w+\\.(PublishedState|ReadScope|RangeReader|StoreChanges|CompactionHashes)\\b.*")
                 .check(all);
     }
 

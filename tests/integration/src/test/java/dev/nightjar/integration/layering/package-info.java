@@ -2,8 +2,6 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** Static checks: dependency rules, unused settings, and references from the documentation to the code. */
-@NullMarked
+/** The rules of the architecture, and a check for unused settings. */
+@org.jspecify.annotations.NullMarked
 package dev.nightjar.integration.layering;
-
-import org.jspecify.annotations.NullMarked;

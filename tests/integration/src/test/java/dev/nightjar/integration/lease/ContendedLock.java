@@ -8,8 +8,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.util.concurrent.Futures;
 import com.google.protobuf.ByteString;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.KeepAliveCall;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.KeepAliveCall;
 import dev.nightjar.proto.v3lockpb.LockRequest;
 import dev.nightjar.proto.v3lockpb.LockResponse;
 import io.grpc.Metadata;

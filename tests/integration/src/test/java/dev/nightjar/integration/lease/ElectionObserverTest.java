@@ -7,9 +7,9 @@ package dev.nightjar.integration.lease;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.integration.driver.FreshServer;
-import dev.nightjar.integration.driver.OnEveryServer;
-import dev.nightjar.integration.driver.ServerKind;
+import dev.nightjar.integration.support.driver.FreshServer;
+import dev.nightjar.integration.support.driver.OnEveryServer;
+import dev.nightjar.integration.support.driver.ServerKind;
 import dev.nightjar.proto.v3electionpb.CampaignRequest;
 import dev.nightjar.proto.v3electionpb.ElectionGrpc;
 import dev.nightjar.proto.v3electionpb.LeaderKey;

@@ -7,10 +7,10 @@ package dev.nightjar.integration.lease;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.KeepAliveCall;
-import dev.nightjar.integration.driver.ServerHttp;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.KeepAliveCall;
+import dev.nightjar.integration.support.driver.ServerHttp;
 import dev.nightjar.proto.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.server.FaultHooks;
 import dev.nightjar.server.StartupException;

@@ -8,11 +8,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.util.concurrent.Futures;
 import com.google.common.util.concurrent.ListenableFuture;
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.FreshServer;
-import dev.nightjar.integration.driver.KeepAliveCall;
-import dev.nightjar.integration.driver.OnEveryServer;
-import dev.nightjar.integration.driver.ServerKind;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.FreshServer;
+import dev.nightjar.integration.support.driver.KeepAliveCall;
+import dev.nightjar.integration.support.driver.OnEveryServer;
+import dev.nightjar.integration.support.driver.ServerKind;
 import dev.nightjar.proto.etcdserverpb.LeaseGrantRequest;
 import dev.nightjar.proto.etcdserverpb.LeaseGrantResponse;
 import dev.nightjar.proto.etcdserverpb.LeaseKeepAliveResponse;

@@ -8,9 +8,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.util.concurrent.ListenableFuture;
 import com.google.protobuf.ByteString;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.KeepAliveCall;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.KeepAliveCall;
 import dev.nightjar.proto.etcdserverpb.LeaseRevokeRequest;
 import dev.nightjar.proto.etcdserverpb.MoveLeaderRequest;
 import dev.nightjar.proto.etcdserverpb.PutRequest;

@@ -7,7 +7,7 @@ package dev.nightjar.integration.logging;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
-import dev.nightjar.integration.driver.ServerUnderTest;
+import dev.nightjar.integration.support.driver.ServerUnderTest;
 import java.util.List;
 
 /** Parses the server's JSON log lines. */

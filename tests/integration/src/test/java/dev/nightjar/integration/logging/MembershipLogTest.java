@@ -4,16 +4,16 @@
  */
 package dev.nightjar.integration.logging;
 
-import static dev.nightjar.integration.driver.ServerUnderTest.START_TIMEOUT;
+import static dev.nightjar.integration.support.driver.ServerUnderTest.START_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.Cluster;
-import dev.nightjar.integration.driver.ClusterSize;
-import dev.nightjar.integration.driver.FreshServer;
-import dev.nightjar.integration.driver.OnEveryServer;
-import dev.nightjar.integration.driver.ServerKind;
-import dev.nightjar.integration.driver.ServerUnderTest;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.Cluster;
+import dev.nightjar.integration.support.driver.ClusterSize;
+import dev.nightjar.integration.support.driver.FreshServer;
+import dev.nightjar.integration.support.driver.OnEveryServer;
+import dev.nightjar.integration.support.driver.ServerKind;
+import dev.nightjar.integration.support.driver.ServerUnderTest;
 import dev.nightjar.proto.etcdserverpb.MemberListRequest;
 import dev.nightjar.proto.etcdserverpb.MemberRemoveRequest;
 import java.io.IOException;

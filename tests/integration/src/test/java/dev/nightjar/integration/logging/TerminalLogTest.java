@@ -6,10 +6,10 @@ package dev.nightjar.integration.logging;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.integration.driver.Commands;
-import dev.nightjar.integration.driver.Installation;
-import dev.nightjar.integration.driver.ProcessOutput;
-import dev.nightjar.integration.driver.ServerUnderTest;
+import dev.nightjar.integration.support.driver.Commands;
+import dev.nightjar.integration.support.driver.Installation;
+import dev.nightjar.integration.support.driver.ProcessOutput;
+import dev.nightjar.integration.support.driver.ServerUnderTest;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

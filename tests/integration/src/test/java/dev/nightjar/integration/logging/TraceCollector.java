@@ -7,7 +7,7 @@ package dev.nightjar.integration.logging;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnknownFieldSet;
-import dev.nightjar.integration.driver.BytesCall;
+import dev.nightjar.integration.support.driver.BytesCall;
 import io.grpc.MethodDescriptor;
 import io.grpc.Server;
 import io.grpc.ServerServiceDefinition;

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.integration.packaging;
 
-import dev.nightjar.integration.driver.ServerUnderTest;
-import dev.nightjar.integration.driver.ToolCache;
+import dev.nightjar.integration.support.driver.ServerUnderTest;
+import dev.nightjar.integration.support.driver.ToolCache;
 import java.io.File;
 import java.nio.file.Path;
 import java.util.ArrayList;

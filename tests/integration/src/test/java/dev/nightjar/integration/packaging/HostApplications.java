@@ -4,9 +4,9 @@
  */
 package dev.nightjar.integration.packaging;
 
-import dev.nightjar.integration.driver.Commands;
-import dev.nightjar.integration.driver.NightjarProcess;
-import dev.nightjar.integration.driver.ToolCache;
+import dev.nightjar.integration.support.driver.Commands;
+import dev.nightjar.integration.support.driver.NightjarProcess;
+import dev.nightjar.integration.support.driver.ToolCache;
 import java.io.File;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -6,11 +6,11 @@ package dev.nightjar.integration.packaging;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.integration.driver.CertificateFiles;
-import dev.nightjar.integration.driver.Commands;
-import dev.nightjar.integration.driver.ServerKind;
-import dev.nightjar.integration.driver.ServerUnderTest;
-import dev.nightjar.integration.driver.ToolCache;
+import dev.nightjar.integration.support.driver.CertificateFiles;
+import dev.nightjar.integration.support.driver.Commands;
+import dev.nightjar.integration.support.driver.ServerKind;
+import dev.nightjar.integration.support.driver.ServerUnderTest;
+import dev.nightjar.integration.support.driver.ToolCache;
 import java.io.File;
 import java.nio.file.Path;
 import java.time.Duration;

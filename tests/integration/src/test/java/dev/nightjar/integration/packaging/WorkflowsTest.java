@@ -6,8 +6,8 @@ package dev.nightjar.integration.packaging;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.integration.driver.Commands;
-import dev.nightjar.integration.driver.ToolCache;
+import dev.nightjar.integration.support.driver.Commands;
+import dev.nightjar.integration.support.driver.ToolCache;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

@@ -27,20 +27,20 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.integration.driver.Accounts;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.Cluster;
-import dev.nightjar.integration.driver.Commands;
-import dev.nightjar.integration.driver.Deployment;
-import dev.nightjar.integration.driver.KeepAliveCall;
-import dev.nightjar.integration.driver.NightjarProcess;
-import dev.nightjar.integration.driver.Seeds;
-import dev.nightjar.integration.driver.ServerHttp;
-import dev.nightjar.integration.driver.ServerKind;
-import dev.nightjar.integration.driver.ServerUnderTest;
-import dev.nightjar.integration.driver.SmallDisk;
-import dev.nightjar.integration.driver.WatchCall;
+import dev.nightjar.integration.support.driver.Accounts;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.Cluster;
+import dev.nightjar.integration.support.driver.Commands;
+import dev.nightjar.integration.support.driver.Deployment;
+import dev.nightjar.integration.support.driver.KeepAliveCall;
+import dev.nightjar.integration.support.driver.NightjarProcess;
+import dev.nightjar.integration.support.driver.Seeds;
+import dev.nightjar.integration.support.driver.ServerHttp;
+import dev.nightjar.integration.support.driver.ServerKind;
+import dev.nightjar.integration.support.driver.ServerUnderTest;
+import dev.nightjar.integration.support.driver.SmallDisk;
+import dev.nightjar.integration.support.driver.WatchCall;
 import dev.nightjar.proto.etcdserverpb.DefragmentRequest;
 import dev.nightjar.proto.etcdserverpb.RequestOp;
 import dev.nightjar.proto.etcdserverpb.TxnRequest;
@@ -296,7 +296,7 @@ class FollowingTest {
     /** The disk is that of the only member, or of a follower. A leader among several would give way. */
     @ParameterizedTest
     @ValueSource(ints = {1, 3})
-    @EnabledIf("dev.nightjar.integration.driver.SmallDisk#isSupported")
+    @EnabledIf("dev.nightjar.integration.support.driver.SmallDisk#isSupported")
     void snapshot_is_loaded_once_a_full_disk_has_space_again(int members) {
         Cluster source = fixture.startSource();
         ApiClient etcd = source.api(0);

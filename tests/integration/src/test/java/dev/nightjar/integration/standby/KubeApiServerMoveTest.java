@@ -6,11 +6,11 @@ package dev.nightjar.integration.standby;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.CertificateFiles;
-import dev.nightjar.integration.kubernetes.KubeApiServer;
-import dev.nightjar.integration.kubernetes.KubeClient;
-import dev.nightjar.integration.kubernetes.KubeObject;
+import dev.nightjar.integration.ecosystem.kubernetes.KubeApiServer;
+import dev.nightjar.integration.ecosystem.kubernetes.KubeClient;
+import dev.nightjar.integration.ecosystem.kubernetes.KubeObject;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.CertificateFiles;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

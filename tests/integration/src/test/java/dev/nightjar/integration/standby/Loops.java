@@ -5,7 +5,7 @@
 package dev.nightjar.integration.standby;
 
 import com.google.common.util.concurrent.Futures;
-import dev.nightjar.integration.driver.Await;
+import dev.nightjar.integration.support.driver.Await;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

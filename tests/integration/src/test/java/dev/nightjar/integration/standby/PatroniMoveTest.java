@@ -8,9 +8,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonParser;
 import com.google.protobuf.ByteString;
-import dev.nightjar.integration.driver.Accounts;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.Await;
+import dev.nightjar.integration.support.driver.Accounts;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.Await;
 import dev.nightjar.proto.authpb.Permission;
 import dev.nightjar.proto.etcdserverpb.RangeRequest;
 import dev.nightjar.proto.mvccpb.KeyValue;

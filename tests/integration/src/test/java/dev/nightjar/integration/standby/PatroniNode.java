@@ -4,11 +4,11 @@
  */
 package dev.nightjar.integration.standby;
 
-import dev.nightjar.integration.driver.Commands;
-import dev.nightjar.integration.driver.Ports;
-import dev.nightjar.integration.driver.ProcessOutput;
-import dev.nightjar.integration.driver.ServerHttp;
-import dev.nightjar.integration.driver.ToolCache;
+import dev.nightjar.integration.support.driver.Commands;
+import dev.nightjar.integration.support.driver.Ports;
+import dev.nightjar.integration.support.driver.ProcessOutput;
+import dev.nightjar.integration.support.driver.ServerHttp;
+import dev.nightjar.integration.support.driver.ToolCache;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;

@@ -6,13 +6,13 @@ package dev.nightjar.integration.standby;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.Commands;
-import dev.nightjar.integration.driver.Installation;
-import dev.nightjar.integration.driver.Ports;
-import dev.nightjar.integration.driver.ProxyProcess;
-import dev.nightjar.integration.driver.ServerKind;
-import dev.nightjar.integration.driver.ServerUnderTest;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.Commands;
+import dev.nightjar.integration.support.driver.Installation;
+import dev.nightjar.integration.support.driver.Ports;
+import dev.nightjar.integration.support.driver.ProxyProcess;
+import dev.nightjar.integration.support.driver.ServerKind;
+import dev.nightjar.integration.support.driver.ServerUnderTest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

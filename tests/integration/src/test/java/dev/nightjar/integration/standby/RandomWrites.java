@@ -8,7 +8,7 @@ import static dev.nightjar.integration.standby.Standbys.leasedPut;
 import static dev.nightjar.integration.standby.Standbys.prefixDeletion;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.integration.driver.ApiClient;
+import dev.nightjar.integration.support.driver.ApiClient;
 import dev.nightjar.proto.etcdserverpb.CompactionRequest;
 import dev.nightjar.proto.etcdserverpb.KVGrpc;
 import dev.nightjar.proto.etcdserverpb.LeaseGrantRequest;

@@ -10,12 +10,12 @@ import static dev.nightjar.integration.standby.Standbys.range;
 import static dev.nightjar.integration.standby.Standbys.value;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.integration.check.Linearizability;
-import dev.nightjar.integration.check.RegisterCall;
-import dev.nightjar.integration.check.RegisterCall.Action;
-import dev.nightjar.integration.check.RevisionOrder;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.Await;
+import dev.nightjar.integration.support.check.Linearizability;
+import dev.nightjar.integration.support.check.RegisterCall;
+import dev.nightjar.integration.support.check.RegisterCall.Action;
+import dev.nightjar.integration.support.check.RevisionOrder;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.Await;
 import dev.nightjar.proto.etcdserverpb.KVGrpc;
 import dev.nightjar.proto.etcdserverpb.RangeResponse;
 import dev.nightjar.proto.etcdserverpb.ResponseHeader;

@@ -4,7 +4,7 @@
  */
 package dev.nightjar.integration.standby;
 
-import dev.nightjar.integration.driver.Await;
+import dev.nightjar.integration.support.driver.Await;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

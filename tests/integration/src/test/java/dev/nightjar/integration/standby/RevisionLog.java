@@ -7,9 +7,9 @@ package dev.nightjar.integration.standby;
 import static dev.nightjar.integration.standby.Standbys.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.WatchCall;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.WatchCall;
 import dev.nightjar.proto.etcdserverpb.WatchResponse;
 import dev.nightjar.proto.mvccpb.Event;
 import java.time.Duration;

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.integration.standby;
 
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.BytesCall;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.BytesCall;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;

@@ -6,13 +6,13 @@ package dev.nightjar.integration.standby;
 
 import static org.junit.jupiter.api.Assertions.assertAll;
 
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.Cluster;
-import dev.nightjar.integration.driver.Deployment;
-import dev.nightjar.integration.driver.FreshServer;
-import dev.nightjar.integration.driver.Relay;
-import dev.nightjar.integration.driver.ServerKind;
-import dev.nightjar.integration.driver.ServerUnderTest;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.Cluster;
+import dev.nightjar.integration.support.driver.Deployment;
+import dev.nightjar.integration.support.driver.FreshServer;
+import dev.nightjar.integration.support.driver.Relay;
+import dev.nightjar.integration.support.driver.ServerKind;
+import dev.nightjar.integration.support.driver.ServerUnderTest;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayDeque;

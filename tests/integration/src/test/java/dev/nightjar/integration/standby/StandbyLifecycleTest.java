@@ -24,12 +24,12 @@ import static dev.nightjar.integration.standby.Standbys.promote;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.Cluster;
-import dev.nightjar.integration.driver.Seeds;
-import dev.nightjar.integration.driver.ServerHttp;
-import dev.nightjar.integration.driver.ServerKind;
-import dev.nightjar.integration.driver.ServerUnderTest;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.Cluster;
+import dev.nightjar.integration.support.driver.Seeds;
+import dev.nightjar.integration.support.driver.ServerHttp;
+import dev.nightjar.integration.support.driver.ServerKind;
+import dev.nightjar.integration.support.driver.ServerUnderTest;
 import dev.nightjar.proto.etcdserverpb.AlarmRequest.AlarmAction;
 import dev.nightjar.proto.etcdserverpb.MemberPromoteRequest;
 import dev.nightjar.proto.etcdserverpb.MoveLeaderRequest;

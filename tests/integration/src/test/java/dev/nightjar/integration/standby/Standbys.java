@@ -9,8 +9,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.Await;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.Await;
 import dev.nightjar.proto.etcdserverpb.AlarmMember;
 import dev.nightjar.proto.etcdserverpb.AlarmRequest;
 import dev.nightjar.proto.etcdserverpb.AlarmType;

@@ -5,8 +5,8 @@
 package dev.nightjar.integration.subscribe;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.integration.check.KeyRange;
-import dev.nightjar.integration.driver.ApiClient;
+import dev.nightjar.integration.support.check.KeyRange;
+import dev.nightjar.integration.support.driver.ApiClient;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.function.Predicate;

@@ -7,12 +7,12 @@ package dev.nightjar.integration.subscribe;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.integration.check.KeyRange;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.Replicas;
-import dev.nightjar.integration.driver.Seeds;
 import dev.nightjar.integration.subscribe.StreamChecker.Phase;
+import dev.nightjar.integration.support.check.KeyRange;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.Replicas;
+import dev.nightjar.integration.support.driver.Seeds;
 import dev.nightjar.proto.etcdserverpb.CompactionRequest;
 import dev.nightjar.proto.etcdserverpb.StatusRequest;
 import dev.nightjar.proto.v1.SubscribeRequest;

@@ -5,7 +5,7 @@
 package dev.nightjar.integration.subscribe;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.integration.check.KeyRange;
+import dev.nightjar.integration.support.check.KeyRange;
 import dev.nightjar.proto.v1.Event;
 import dev.nightjar.proto.v1.KeyValue;
 import dev.nightjar.proto.v1.SubscribeRequest;

@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import com.google.protobuf.TextFormat;
-import dev.nightjar.integration.check.KeyRange;
+import dev.nightjar.integration.support.check.KeyRange;
 import dev.nightjar.proto.v1.Event;
 import dev.nightjar.proto.v1.KeyValue;
 import dev.nightjar.proto.v1.Reset;

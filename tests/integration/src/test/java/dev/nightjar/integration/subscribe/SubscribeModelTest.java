@@ -6,8 +6,8 @@ package dev.nightjar.integration.subscribe;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.integration.driver.Replicas;
-import dev.nightjar.integration.driver.Seeds;
+import dev.nightjar.integration.support.driver.Replicas;
+import dev.nightjar.integration.support.driver.Seeds;
 import dev.nightjar.server.StartupException;
 import dev.nightjar.testkit.ClusterSettings;
 import dev.nightjar.testkit.LocalCluster;

@@ -8,10 +8,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.nightjar.integration.backup.Snapshots;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.Seeds;
-import dev.nightjar.integration.fault.injection.Operator;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.Seeds;
+import dev.nightjar.integration.support.faults.Operator;
 import dev.nightjar.proto.v1.Reset;
 import dev.nightjar.proto.v1.SubscribeRequest;
 import dev.nightjar.proto.v1.SubscribeResponse;

@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.protobuf.TextFormat;
-import dev.nightjar.integration.driver.ApiClient;
+import dev.nightjar.integration.support.driver.ApiClient;
 import dev.nightjar.proto.v1.SubscribeRequest;
 import dev.nightjar.proto.v1.SubscribeResponse;
 import dev.nightjar.proto.v1.SubscriptionGrpc;

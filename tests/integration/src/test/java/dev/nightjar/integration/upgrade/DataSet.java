@@ -4,7 +4,7 @@
  */
 package dev.nightjar.integration.upgrade;
 
-import dev.nightjar.integration.driver.ToolCache;
+import dev.nightjar.integration.support.driver.ToolCache;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

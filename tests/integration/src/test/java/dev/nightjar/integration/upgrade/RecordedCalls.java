@@ -5,10 +5,10 @@
 package dev.nightjar.integration.upgrade;
 
 import com.google.protobuf.ByteString;
-import dev.nightjar.integration.driver.Accounts;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.Await;
-import dev.nightjar.integration.driver.ServerHttp;
+import dev.nightjar.integration.support.driver.Accounts;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.Await;
+import dev.nightjar.integration.support.driver.ServerHttp;
 import dev.nightjar.proto.authpb.Permission;
 import dev.nightjar.proto.etcdserverpb.DefragmentRequest;
 import dev.nightjar.proto.etcdserverpb.LeaseGrantRequest;

@@ -6,8 +6,8 @@ package dev.nightjar.integration.upgrade;
 
 import dev.nightjar.config.ConfigException;
 import dev.nightjar.config.ServerConfig;
-import dev.nightjar.integration.driver.Accounts;
-import dev.nightjar.integration.driver.ApiClient;
+import dev.nightjar.integration.support.driver.Accounts;
+import dev.nightjar.integration.support.driver.ApiClient;
 import dev.nightjar.server.NightjarServer;
 import dev.nightjar.server.StartupException;
 import java.util.HashMap;

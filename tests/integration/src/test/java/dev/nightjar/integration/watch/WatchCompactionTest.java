@@ -6,13 +6,13 @@ package dev.nightjar.integration.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.integration.check.WireText;
-import dev.nightjar.integration.driver.ApiClient;
-import dev.nightjar.integration.driver.ClusterSize;
-import dev.nightjar.integration.driver.FreshServer;
-import dev.nightjar.integration.driver.OnEveryServer;
-import dev.nightjar.integration.driver.ServerKind;
-import dev.nightjar.integration.driver.WatchCall;
+import dev.nightjar.integration.support.check.WireText;
+import dev.nightjar.integration.support.driver.ApiClient;
+import dev.nightjar.integration.support.driver.ClusterSize;
+import dev.nightjar.integration.support.driver.FreshServer;
+import dev.nightjar.integration.support.driver.OnEveryServer;
+import dev.nightjar.integration.support.driver.ServerKind;
+import dev.nightjar.integration.support.driver.WatchCall;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;

@@ -6,12 +6,12 @@ package dev.nightjar.integration.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.integration.check.WireText;
-import dev.nightjar.integration.driver.ClusterSize;
-import dev.nightjar.integration.driver.FreshServer;
-import dev.nightjar.integration.driver.OnEveryServer;
-import dev.nightjar.integration.driver.ServerKind;
-import dev.nightjar.integration.driver.WatchCall;
+import dev.nightjar.integration.support.check.WireText;
+import dev.nightjar.integration.support.driver.ClusterSize;
+import dev.nightjar.integration.support.driver.FreshServer;
+import dev.nightjar.integration.support.driver.OnEveryServer;
+import dev.nightjar.integration.support.driver.ServerKind;
+import dev.nightjar.integration.support.driver.WatchCall;
 import dev.nightjar.proto.etcdserverpb.ResponseHeader;
 import dev.nightjar.proto.etcdserverpb.WatchCreateRequest;
 import dev.nightjar.proto.etcdserverpb.WatchRequest;

@@ -4,8 +4,8 @@
  */
 package dev.nightjar.integration.wire;
 
-import dev.nightjar.integration.driver.Commands;
-import dev.nightjar.integration.driver.ToolCache;
+import dev.nightjar.integration.support.driver.Commands;
+import dev.nightjar.integration.support.driver.ToolCache;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -6,12 +6,12 @@ package dev.nightjar.integration.wire;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.nightjar.integration.driver.ClusterSize;
-import dev.nightjar.integration.driver.FreshServer;
-import dev.nightjar.integration.driver.OnEveryServer;
-import dev.nightjar.integration.driver.Ports;
-import dev.nightjar.integration.driver.SecurityMode;
-import dev.nightjar.integration.driver.ServerKind;
+import dev.nightjar.integration.support.driver.ClusterSize;
+import dev.nightjar.integration.support.driver.FreshServer;
+import dev.nightjar.integration.support.driver.OnEveryServer;
+import dev.nightjar.integration.support.driver.Ports;
+import dev.nightjar.integration.support.driver.SecurityMode;
+import dev.nightjar.integration.support.driver.ServerKind;
 import io.netty.handler.codec.http2.Http2FrameTypes;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
 import java.io.DataInputStream;
