@@ -57,7 +57,7 @@ class MetricsPageTest {
                 if (Section.of(name) != section) {
                     return;
                 }
-                if (family.getMetadata().getHelp() instanceof String help && help.matches(PLACEHOLDER_HELP)) {
+                if (String.valueOf(family.getMetadata().getHelp()).matches(PLACEHOLDER_HELP)) {
                     placeholders.add(name);
                 } else {
                     String labels = String.join(",", metrics.registry.labelNames(name));

@@ -169,7 +169,7 @@ public final class ClusterRound {
 
     /** Injects faults and heals them while the clients run. */
     @FunctionalInterface
-    interface Disturbance {
+    public interface Disturbance {
         void run() throws InterruptedException;
     }
 

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.DynamicTest;
 public record ScriptRunner(String scriptDirectory, boolean local, ClientFactory clientFactory) {
 
     /** Creates the client for one script. */
-    interface ClientFactory {
+    public interface ClientFactory {
         /** Returns a function from request line to response lines. {@code api} is closed when the script ends. */
         Function<String, List<String>> create(ServerUnderTest server, ApiClient api);
     }
