@@ -149,7 +149,7 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-javadoc-plugin</artifactId>
         <configuration>
-          <sourcepath>${project.basedir}/../api/src/main/java</sourcepath>
+          <sourcepath>${project.basedir}/../../common/api/src/main/java</sourcepath>
         </configuration>
       </plugin>
     </plugins>

@@ -225,11 +225,13 @@ class JarContentsTest {
         String bom = Files.readString(Path.of("../bom/target/published-pom.xml"));
         String runtime = runtimeJar().getFileName().toString();
         List<String> expected = new ArrayList<>();
-        try (var modules = Files.newDirectoryStream(Path.of(".."))) {
-            for (Path module : modules) {
-                Path pom = module.resolve("pom.xml");
-                if (Files.exists(pom) && Files.readString(pom).contains("nightjar-published")) {
-                    expected.add("nightjar-" + module.getFileName());
+        for (String group : List.of("common", "libraries")) {
+            try (var modules = Files.newDirectoryStream(Path.of("../..", group))) {
+                for (Path module : modules) {
+                    Path pom = module.resolve("pom.xml");
+                    if (Files.exists(pom) && Files.readString(pom).contains("nightjar-published")) {
+                        expected.add("nightjar-" + module.getFileName());
+                    }
                 }
             }
         }
@@ -321,15 +323,15 @@ class JarContentsTest {
 
     @ParameterizedTest
     @CsvSource({
-        "api, slf4j-api",
-        "client, nightjar-api slf4j-api",
-        "embedded, nightjar-api slf4j-api",
-        "junit, nightjar-embedded",
-        "runtime, ''"
+        "common, api, slf4j-api",
+        "libraries, client, nightjar-api slf4j-api",
+        "libraries, embedded, nightjar-api slf4j-api",
+        "libraries, junit, nightjar-embedded",
+        "libraries, runtime, ''"
     })
-    void published_pom_omits_bundled_dependencies_and_describes_the_project(String module, String dependencies)
-            throws IOException {
-        String pom = Files.readString(Path.of("..", module, "target", "published-pom.xml"));
+    void published_pom_omits_bundled_dependencies_and_describes_the_project(
+            String group, String module, String dependencies) throws IOException {
+        String pom = Files.readString(Path.of("../..", group, module, "target", "published-pom.xml"));
 
         assertThat(elements(pom, "artifactId")).containsExactly(("nightjar-" + module + " " + dependencies).split(" "));
         assertThat(pom)

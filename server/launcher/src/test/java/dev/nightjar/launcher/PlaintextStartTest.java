@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("full")
 final class PlaintextStartTest {
     private static final Pattern OF_TLS = Pattern.compile(
-            "io\\.netty\\.(?:handler\\.ssl|internal\\.tcnative)|sun\\.security\\.ssl|server\\.security\\.tls");
+            "io\\.netty\\.(?:handler\\.ssl|internal\\.tcnative)|sun\\.security\\.ssl|nightjar\\.network\\.tls");
 
     @TempDir
     Path directory;

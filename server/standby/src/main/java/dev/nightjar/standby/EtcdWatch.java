@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * A watch of all keys of an etcd. It never applies backpressure, because a watcher that falls behind slows etcd down
- * (see {@link SourceCosts}). A thread reads the responses into a queue, and cancels the watch when it cannot keep
+ * (see {@code SourceCosts}). A thread reads the responses into a queue, and cancels the watch when it cannot keep
  * reading. Thread-safe, except that one thread copies and closes.
  */
 final class EtcdWatch implements AutoCloseable {

@@ -4,7 +4,7 @@
  */
 /**
  * Backup and restore in etcd's snapshot format, which etcd's tools can read. This package maps the store to buckets;
- * {@link dev.nightjar.state.bbolt} implements the file format.
+ * {@link dev.nightjar.formats.bbolt} implements the file format.
  *
  * <pre>
  *   key                          the retained changes, by revision

@@ -2,7 +2,7 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** Tests of {@code dev.nightjar.node.integrity}. */
+/** Tests of {@code dev.nightjar.replication.integrity}. */
 @NullMarked
 package dev.nightjar.replication.integrity;
 

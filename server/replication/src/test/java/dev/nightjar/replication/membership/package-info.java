@@ -2,6 +2,6 @@
  * Copyright The Nightjar Authors.
  * Licensed under the Apache License, Version 2.0; see the LICENSE file at the root of this project.
  */
-/** Tests of {@code dev.nightjar.node.membership}. */
+/** Tests of {@code dev.nightjar.replication.membership}. */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.replication.membership;

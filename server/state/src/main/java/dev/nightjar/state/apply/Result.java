@@ -4,6 +4,7 @@
  */
 package dev.nightjar.state.apply;
 
+import dev.nightjar.mvcc.read.ResponseBudget;
 import dev.nightjar.proto.etcdserverpb.AlarmMember;
 import dev.nightjar.proto.etcdserverpb.Member;
 import dev.nightjar.proto.etcdserverpb.TxnResponse;

@@ -17,7 +17,7 @@ import java.util.Objects;
  */
 public final class PublishedArtifacts {
 
-    /** The published modules with classes, by their directories in {@code libraries}. */
+    /** The published modules with classes. */
     static final List<String> MODULES = List.of("api", "client", "embedded", "junit", "spring-boot-starter");
 
     private PublishedArtifacts() {}
@@ -44,6 +44,9 @@ public final class PublishedArtifacts {
     }
 
     private static Path target(String module) {
-        return ToolCache.module().resolve("../../libraries").resolve(module).resolve("target");
+        return ToolCache.module()
+                .resolve(module.equals("api") ? "../../common" : "../../libraries")
+                .resolve(module)
+                .resolve("target");
     }
 }

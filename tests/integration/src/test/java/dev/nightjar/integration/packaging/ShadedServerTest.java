@@ -114,6 +114,16 @@ class ShadedServerTest {
     }
 
     @Test
+    void backup_to_s3_is_refused() {
+        ServerUnderTest server = newEmbeddedServer("--backup-url=s3://bucket?endpoint=http://127.0.0.1:1");
+        server.launch();
+
+        assertThat(server.awaitExit(TIMEOUT)).isNotZero();
+        assertThat(server.output().lines())
+                .anyMatch(line -> line.contains("invalid --backup-url: s3:// URLs need the standalone server"));
+    }
+
+    @Test
     void local_cache_works() {
         ServerUnderTest server = newEmbeddedServer("-Dhost.cache=true");
         server.start();

@@ -38,6 +38,10 @@ final class ErrorRecorder extends AppenderBase<ILoggingEvent> {
 
     private static final ErrorRecorder INSTANCE = install();
 
+    private static final List<String> MODULES =
+            List.of("wire gateway server network services replication bootstrap peer consensus formats state watch mvcc"
+                    .split(" "));
+
     private final Queue<Failure> failures = new ConcurrentLinkedQueue<>();
 
     private ErrorRecorder() {}
@@ -47,7 +51,7 @@ final class ErrorRecorder extends AppenderBase<ILoggingEvent> {
         var context = (LoggerContext) LoggerFactory.getILoggerFactory();
         recorder.setContext(context);
         recorder.start();
-        for (String name : List.of("wire", "member", "services", "node", "state", "watch", "mvcc", "consensus")) {
+        for (String name : MODULES) {
             recorder.capture(context, "dev.nightjar." + name, Level.DEBUG);
         }
         recorder.capture(context, "io.netty", Level.WARN);

@@ -4,8 +4,7 @@
  */
 /**
  * The {@code lease} commands, and {@code lock} and {@code elect}, which build on leases. Start with
- * {@link dev.nightjar.ctl.command.lease.LeaseCommands}; {@link dev.nightjar.ctl.command.lease.LockQueue} explains the
- * lock protocol.
+ * {@link dev.nightjar.ctl.command.lease.LeaseCommands}.
  */
 @org.jspecify.annotations.NullMarked
 package dev.nightjar.ctl.command.lease;
