@@ -40,7 +40,7 @@ public final class AutoCompaction {
     private final BooleanSupplier isLeader;
     private final Consumer<PendingWrite> proposer;
     private final StoredTimes storedTimes;
-    private final Policy policy;
+    private final Schedule schedule;
     private long lastCompactedRevision;
     private long lastCompactedNanos;
 
@@ -72,9 +72,9 @@ public final class AutoCompaction {
         this.currentRevision = currentRevision;
         this.isLeader = isLeader;
         this.proposer = proposer;
-        this.policy = switch (settings.mode()) {
-            case PERIODIC -> new PeriodicPolicy(settings.retention());
-            case REVISION -> new RevisionPolicy();
+        this.schedule = switch (settings.mode()) {
+            case PERIODIC -> new PeriodicSchedule(settings.retention());
+            case REVISION -> new RevisionSchedule();
         };
         this.lastCompactedNanos = nanoTime.getAsLong();
     }
@@ -87,9 +87,9 @@ public final class AutoCompaction {
     }
 
     private void scheduleCheck() {
-        policy.sample();
+        schedule.sample();
         try {
-            var _ = ticker.schedule(this::check, policy.checkIntervalNanos(), TimeUnit.NANOSECONDS);
+            var _ = ticker.schedule(this::check, schedule.checkIntervalNanos(), TimeUnit.NANOSECONDS);
         } catch (RejectedExecutionException e) {
             LOG.debug("auto compaction ends because the member is stopping");
         }
@@ -100,7 +100,7 @@ public final class AutoCompaction {
             scheduleCheck();
             return;
         }
-        policy.findDueRevision(this::compact);
+        schedule.findDueRevision(this::compact);
     }
 
     private void compact(long revision) {
@@ -122,7 +122,7 @@ public final class AutoCompaction {
     private void onResult(long revision, Result result, long startNanos) {
         if (result instanceof Result.Failed(ApiError error) && error != ApiError.COMPACTED) {
             withFields(LOG.atWarn(), revision)
-                    .addKeyValue("retry-interval", Duration.ofNanos(policy.checkIntervalNanos()))
+                    .addKeyValue("retry-interval", Duration.ofNanos(schedule.checkIntervalNanos()))
                     .addKeyValue("error", error.text())
                     .log("failed auto {} compaction", settings.mode().text());
             return;
@@ -142,7 +142,7 @@ public final class AutoCompaction {
         };
     }
 
-    private interface Policy {
+    private interface Schedule {
         long checkIntervalNanos();
 
         /** Called at the start of each check interval, on followers too, so that a new leader can continue at once. */
@@ -160,7 +160,7 @@ public final class AutoCompaction {
      * step of the wall clock would then compact history early. For the same reason, the time between the newest
      * revision and this member's start does not count toward the retention period.
      */
-    private final class PeriodicPolicy implements Policy {
+    private final class PeriodicSchedule implements Schedule {
         private static final long MAX_INTERVAL_NANOS = TimeUnit.HOURS.toNanos(1);
         private static final long SAMPLES_PER_INTERVAL = 10;
 
@@ -174,7 +174,7 @@ public final class AutoCompaction {
         private final long startMillis = storedTimes.newestMillis().getAsLong();
         private boolean first = true;
 
-        PeriodicPolicy(long retentionNanos) {
+        PeriodicSchedule(long retentionNanos) {
             this.retentionNanos = retentionNanos;
             this.intervalNanos = Math.min(retentionNanos, MAX_INTERVAL_NANOS);
         }
@@ -226,7 +226,7 @@ public final class AutoCompaction {
     }
 
     /** Compacts every five minutes, keeping a fixed number of revisions. */
-    private final class RevisionPolicy implements Policy {
+    private final class RevisionSchedule implements Schedule {
         @Override
         public long checkIntervalNanos() {
             return TimeUnit.MINUTES.toNanos(5);

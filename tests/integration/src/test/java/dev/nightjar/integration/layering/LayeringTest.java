@@ -552,8 +552,9 @@ class LayeringTest {
 
     private static boolean isImpure(JavaClass type) {
         return type.getName()
-                .matches("(org\\.slf4j|io\\.netty|java\\.nio\\.channels|java\\.util\\.concurrent(?!\\.TimeUnit))\\..*"
-                        + "|.*\\.(Files|File|FileSystem|InetAddress|Socket|Clock|InstantSource|RandomGenerator)");
+                .matches(
+                        "(org\\.slf4j|io\\.netty|java\\.nio\\.channels|java\\.util\\.concurrent(?!\\.TimeUnit))\\..*"
+                                + "|.*\\.(Files|File|FileSystem|InetAddress|Socket|Clock|InstantSource|LongSupplier|RandomGenerator)");
     }
 
     private static final class FileProbe {
