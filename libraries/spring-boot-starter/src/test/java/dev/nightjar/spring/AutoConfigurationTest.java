@@ -190,8 +190,8 @@ class AutoConfigurationTest {
             List<Object> heartbeats = new CopyOnWriteArrayList<>();
             context.addApplicationListener(
                     (ApplicationListener<HeartbeatEvent>) event -> heartbeats.add(discovery.getServices()));
-            cluster.put("/services/no host name/1", "http://10.0.0.6:80");
-            cluster.put("/services/orders/1", "http://10.0.0.7:80");
+            cluster.put("/services/no host name/1", "{\"Addr\":\"10.0.0.6:80\"}");
+            cluster.put("/services/orders/1", "{\"Addr\":\"10.0.0.7:80\"}");
             Application.eventually().until(() -> heartbeats.contains(List.of("orders")));
 
             cluster.member(0).kill();
@@ -222,7 +222,7 @@ class AutoConfigurationTest {
     @Test
     @NightjarTest(users = @NightjarTest.User(name = "app", password = "app", prefixes = "/services/orders/"))
     void user_with_access_to_one_service_finds_it(NightjarCluster cluster) {
-        cluster.put("/services/orders/1", "http://10.0.0.7:80");
+        cluster.put("/services/orders/1", "{\"Addr\":\"10.0.0.7:80\"}");
         try (var context = Application.run(cluster, "--nightjar.username=app", "--nightjar.password=app")) {
             assertThat(context.getBean(DiscoveryClient.class).getInstances("orders"))
                     .hasSize(1);
