@@ -38,10 +38,6 @@ final class ErrorRecorder extends AppenderBase<ILoggingEvent> {
 
     private static final ErrorRecorder INSTANCE = install();
 
-    private static final List<String> MODULES =
-            List.of("wire gateway server network services replication bootstrap peer consensus formats state watch mvcc"
-                    .split(" "));
-
     private final Queue<Failure> failures = new ConcurrentLinkedQueue<>();
 
     private ErrorRecorder() {}
@@ -51,7 +47,9 @@ final class ErrorRecorder extends AppenderBase<ILoggingEvent> {
         var context = (LoggerContext) LoggerFactory.getILoggerFactory();
         recorder.setContext(context);
         recorder.start();
-        for (String name : MODULES) {
+        String modules =
+                "wire gateway server network services replication bootstrap peer consensus formats state watch mvcc";
+        for (String name : modules.split(" ", -1)) {
             recorder.capture(context, "dev.nightjar." + name, Level.DEBUG);
         }
         recorder.capture(context, "io.netty", Level.WARN);
