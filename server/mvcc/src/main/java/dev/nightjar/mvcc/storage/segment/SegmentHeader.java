@@ -50,7 +50,7 @@ public record SegmentHeader(
     private static final long MAGIC = 0x1a0a0d4745534a4eL; // NJSEG, CR, LF, SUB
     private static final int FORMAT_VERSION = 2;
 
-    /** The format of release 0.3.0, which has zeros in place of the history digest. */
+    /** The format of release 0.3.0, in which the history digest field is always zero. */
     private static final int FORMAT_WITHOUT_DIGEST = 1;
 
     private static final int DIGEST = 44;
