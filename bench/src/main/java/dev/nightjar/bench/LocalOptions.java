@@ -109,7 +109,7 @@ final class LocalOptions {
                 .filter(LocalOptions::isProgram)
                 .findFirst()
                 .orElseThrow(() -> new IOException("building " + name
-                        + " needs Go 1.21 or later. Install it (https://go.dev/dl), or give a binary with --" + name));
+                        + " needs Go 1.27 or later. Install it (https://go.dev/dl), or give a binary with --" + name));
         Path binary = sourceTree.resolve("bench/target/tools").resolve(name).toAbsolutePath();
         out.println("Building " + name + "; the first time can take a few minutes.");
         execute(module, go.toString(), "build", "-trimpath", "-o", binary.toString(), tool);
