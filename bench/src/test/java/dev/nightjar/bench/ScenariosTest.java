@@ -150,7 +150,7 @@ class ScenariosTest {
         assertThat(failures).as(output.toString()).isZero();
         assertThat(Report.write(Results.read(directory), directory))
                 .content()
-                .contains("first minute, put", "20–30 min, event", "3 members (steady)", "watchers (steady)");
+                .contains("first minute, put", "10–15 min, event", "3 members (steady)", "watchers (steady)");
         assertThat(directory.resolve("everyday-cluster-over-time.svg"))
                 .content()
                 .contains("Minutes");

@@ -20,7 +20,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import org.HdrHistogram.Histogram;
 
-/** Runs the everyday load for half an hour, to show how long a new cluster takes to reach its steady state. */
+/** Runs the everyday load for 15 minutes, to show how long a new cluster takes to reach its steady state. */
 public final class SteadyEverydayScenario implements Scenario {
     private static final int SAMPLE_SECONDS = 30;
     private static final int FIRST_SAMPLES = 2;
@@ -32,12 +32,12 @@ public final class SteadyEverydayScenario implements Scenario {
 
     @Override
     public String description() {
-        return "The everyday cluster over half an hour; runs only when named";
+        return "The everyday cluster over 15 minutes; runs only when named";
     }
 
     @Override
     public Duration estimate(Scale scale) {
-        return Duration.ofSeconds(scale.pick(15, 1_820));
+        return Duration.ofSeconds(scale.pick(15, 920));
     }
 
     @Override
@@ -52,14 +52,14 @@ public final class SteadyEverydayScenario implements Scenario {
 
     @Override
     public void run(Trial trial) throws IOException, InterruptedException {
-        int samples = trial.scale().pick(6, 60);
+        int samples = trial.scale().pick(6, 30);
         Duration interval = trial.scale().pick(Duration.ofMillis(200), Duration.ofSeconds(SAMPLE_SECONDS));
         Cluster cluster = trial.open(ClusterSpec.of(EverydayScenario.MEMBERS).withMutualTls());
         try (EverydayLoad load = EverydayLoad.of(cluster, new Balancer(cluster), trial.scale())) {
             var timeline = new Timeline(trial, cluster, load, interval);
             EverydayScenario.measure(trial, "Everyday, first minute", cluster, () -> timeline.run(FIRST_SAMPLES));
             var _ = timeline.run(samples - samples / 3 - FIRST_SAMPLES);
-            EverydayScenario.measure(trial, "Everyday, 20–30 min", cluster, () -> timeline.run(samples / 3));
+            EverydayScenario.measure(trial, "Everyday, 10–15 min", cluster, () -> timeline.run(samples / 3));
         }
     }
 
