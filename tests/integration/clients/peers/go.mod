@@ -2,6 +2,8 @@ module nightjar/integration/peers
 
 go 1.27.0
 
+toolchain go1.27.5
+
 tool (
 	go.etcd.io/etcd/etcdctl/v3
 	go.etcd.io/etcd/etcdutl/v3
