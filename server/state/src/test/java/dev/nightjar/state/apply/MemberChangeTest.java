@@ -151,6 +151,14 @@ final class MemberChangeTest {
     }
 
     @Test
+    void blocked_urls_that_release_0_6_0_has_stored_are_read() {
+        Member urls = Member.newBuilder().addPeerURLs("http://h:2").build();
+        state.store.putRow(21, new byte[] {0, 0, 0, 0, 0, 0, 0, 2}, urls.toByteArray());
+
+        assertThat(new MemberRegistry(state.store).blockedUrls()).containsExactly("http://h:2");
+    }
+
+    @Test
     void replacement_and_forced_cluster_block_nothing() {
         add(VOTER);
         add(LEARNER);

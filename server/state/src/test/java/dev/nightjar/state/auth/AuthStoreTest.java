@@ -62,6 +62,15 @@ class AuthStoreTest {
     }
 
     @Test
+    void root_password_reset_that_release_0_6_0_has_stored_is_read() {
+        assertThat(addUser(auth, "root")).isNull();
+        ByteString hash = ByteString.copyFromUtf8("hash");
+        store.putRow(22, hash.toByteArray(), hash.toByteArray());
+
+        assertThat(new AuthStore(store, listener).view().rootResets()).containsExactly(hash);
+    }
+
+    @Test
     void only_effective_changes_increment_the_revision() {
         assertThat(auth.view().revision()).isEqualTo(1);
         assertRevisionIncrease(1, addUser(auth, "root"));

@@ -34,6 +34,12 @@ class StateFileTest {
     }
 
     @Test
+    void file_of_release_0_6_0_is_read() throws IOException {
+        Files.writeString(file, "{\"revision\":42,\"resume_token\":\"token\",\"checksum\":\"c5e06585\"}\n");
+        assertThat(read()).isEqualTo(POSITION);
+    }
+
+    @Test
     void file_survives_an_editor() throws IOException {
         Files.writeString(
                 file,
