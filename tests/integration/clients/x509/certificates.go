@@ -181,7 +181,11 @@ func mailbox() string {
 
 func (c *chain) alternativeName() []byte {
 	address := netip.MustParseAddr(pick("10.1.2.3", "10.2.0.1", "192.168.0.1", "fd00::1", "::1")).AsSlice()
-	link := pick("spiffe://", "https://u@", "//") + domain() + pick("", "/a", ":80/a?b#c")
+	start, host, end := pick("spiffe://", "https://u@", "//"), domain(), pick("", "/a", ":80/a?b#c")
+	if host == "" && end != "" && end[0] == ':' {
+		c.Lenient = true // below name constraints, Go rejects a URI without a host only if it has no port either
+	}
+	link := start + host + end
 	if chance(5) {
 		link = pick("urn:a:b", "a/b", ":a", "1:a", "https://[::1]/", "https://a:b/", "https://a/%zz", "https://a/b c", "file:///a")
 	}
