@@ -310,6 +310,7 @@ final class LargeStore {
         }
     }
 
+    /** Keeps the history, which is nearly all of the store. By default, Nightjar compacts it at the first start. */
     private void restore(String name, String command, String source) throws IOException, InterruptedException {
         member.wipe();
         measureStep(
@@ -320,10 +321,17 @@ final class LargeStore {
                         source,
                         "--data-dir=" + member.dataDirectory(),
                         "--name=m0",
+                        "--bump-revision=0",
                         initialCluster,
                         "--initial-advertise-peer-urls=" + member.peerUrl()));
         measureStep(name + ", first start", this::start);
         readPages();
+        // Fails if the history has been compacted.
+        Client.await(cluster.connect(0)
+                .range(RangeRequest.newBuilder()
+                        .setKey(data.key(0))
+                        .setRevision(2)
+                        .build()));
     }
 
     /** Measures a step, and the latency of another client's small puts during it. */
