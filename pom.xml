@@ -851,7 +851,6 @@
             <configuration>
               <configLocation>${maven.multiModuleProjectDirectory}/build-support/checkstyle.xml</configLocation>
               <includeTestSourceDirectory>true</includeTestSourceDirectory>
-              <!-- A resource directory can be the repository root, in which other modules are being built. -->
               <includeResources>false</includeResources>
               <sourceDirectories>
                 <sourceDirectory>src/main/java</sourceDirectory>

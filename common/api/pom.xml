@@ -33,10 +33,7 @@
   <build>
     <resources>
       <resource>
-        <directory>../..</directory>
-        <includes>
-          <include>LICENSE</include>
-        </includes>
+        <directory>${project.build.directory}/license</directory>
         <targetPath>META-INF</targetPath>
       </resource>
     </resources>

@@ -72,10 +72,7 @@
         <directory>src/main/resources</directory>
       </resource>
       <resource>
-        <directory>../..</directory>
-        <includes>
-          <include>LICENSE</include>
-        </includes>
+        <directory>${project.build.directory}/license</directory>
         <targetPath>META-INF</targetPath>
       </resource>
     </resources>
