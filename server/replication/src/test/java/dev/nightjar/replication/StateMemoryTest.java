@@ -10,6 +10,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import dev.nightjar.bootstrap.datadir.UnusableFilesException;
 import dev.nightjar.consensus.MemberId;
+import dev.nightjar.mvcc.index.KeyIndex;
 import dev.nightjar.proto.etcdserverpb.CompactionRequest;
 import dev.nightjar.proto.etcdserverpb.DeleteRangeRequest;
 import dev.nightjar.proto.etcdserverpb.TxnRequest;
@@ -26,6 +27,8 @@ import io.netty.channel.EventLoop;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -74,12 +77,50 @@ class StateMemoryTest {
         assertThat(cluster.node(leader).pool.rejections(Use.STATE)).isOne();
     }
 
+    /** The keys ascend in the middle of the index, which leaves its pages half empty. */
+    @Test
+    void new_keys_in_flight_leave_the_reserve_to_existing_keys() {
+        assertThat(put(leader, "old", 1).join().errorOrNull()).isNull();
+        setUsedPercent(40);
+        StateLimit limit = cluster.node(leader).raft.stateLimit();
+        List<TxnRequest> admitted = IntStream.iterate(0, first -> first + 1000)
+                .mapToObj(first -> txn(1000, i -> "0/%08d".formatted(first + i)))
+                .takeWhile(txn -> limit.admit(unsubmittedWrite(), StateGrowth.of(txn)) == null)
+                .toList();
+        long tenth = limit.usage(Resource.OFF_HEAP).limitBytes() / 10;
+        TxnRequest overwrites = txn((int) (tenth / KeyIndex.REVISION_BYTES), _ -> "0/old");
+        assertThat(limit.admit(unsubmittedWrite(), StateGrowth.of(overwrites)))
+                .as("more than the reserve")
+                .isNotNull();
+        for (TxnRequest txn : admitted) {
+            assertThat(submit(leader, CommandType.TXN, txn, StateGrowth.NONE)
+                            .join()
+                            .errorOrNull())
+                    .isNull();
+        }
+
+        assertThat(limit.usage(Resource.OFF_HEAP).bytes()).isGreaterThan(7 * tenth);
+        assertThat(limit.errors()).isEmpty();
+        assertThat(put(leader, "old", 1).join().errorOrNull()).isNull();
+    }
+
+    @Test
+    void large_write_of_existing_keys_is_not_taken_for_new_keys() {
+        String suffix = "k".repeat(900);
+        assertThat(put(leader, suffix, 1500).join().errorOrNull()).isNull();
+        setUsedPercent(74);
+
+        assertThat(put(leader, suffix, 1500).join().errorOrNull()).isNull();
+        assertThat(put(leader, "n".repeat(900), 1500).join().errorOrNull()).isEqualTo(ApiError.NO_MEMORY_FOR_KEYS);
+    }
+
     @Test
     void running_compaction_makes_a_shortage_reclaimable_and_lowers_the_charge() {
         ByteString all = ByteString.copyFrom(new byte[1]);
         var delete =
                 DeleteRangeRequest.newBuilder().setKey(all).setRangeEnd(all).build();
-        var _ = submit(leader, CommandType.DELETE_RANGE, delete).join();
+        var _ = submit(leader, CommandType.DELETE_RANGE, delete, StateGrowth.NONE)
+                .join();
         var _ = put(leader, "old", 1).join();
         setUsedPercent(101);
         assertThat(put(small, "old", 1).join().errorOrNull()).isEqualTo(ApiError.NO_MEMORY_FOR_KEYS);
@@ -91,11 +132,12 @@ class StateMemoryTest {
             var compact = CompactionRequest.newBuilder()
                     .setRevision(cluster.node(leader).state.store.publishedRevision())
                     .build();
-            var _ = submit(leader, CommandType.COMPACTION, compact).join();
+            var _ = submit(leader, CommandType.COMPACTION, compact, StateGrowth.NONE)
+                    .join();
 
             var _ = cluster.contents(small);
-            PendingWrite write = PendingWrite.of(CommandType.PUT, new byte[0], Runnable::run, _ -> {});
-            assertThat(node.replication.stateLimit.admit(write, StateGrowth.of(ByteString.copyFromUtf8("new"), 0)))
+            StateGrowth newKey = StateGrowth.of(ByteString.copyFromUtf8("new"), 0);
+            assertThat(node.replication.stateLimit.admit(unsubmittedWrite(), newKey))
                     .returns(true, StateLimit.Shortage::reclaimable);
         } finally {
             resumed.complete(true);
@@ -124,18 +166,28 @@ class StateMemoryTest {
     }
 
     private CompletableFuture<Result> put(MemberId member, String suffix, int keys) {
-        TxnRequest.Builder txn = TxnRequest.newBuilder();
-        for (int i = 0; i < keys; i++) {
-            txn.addSuccessBuilder().getRequestPutBuilder().setKey(ByteString.copyFromUtf8(i + "/" + suffix));
-        }
-        return submit(member, CommandType.TXN, txn.build());
+        TxnRequest txn = txn(keys, i -> i + "/" + suffix);
+        return submit(member, CommandType.TXN, txn, StateGrowth.of(txn));
     }
 
-    private CompletableFuture<Result> submit(MemberId member, CommandType type, MessageLite request) {
+    private static TxnRequest txn(int puts, IntFunction<String> key) {
+        TxnRequest.Builder txn = TxnRequest.newBuilder();
+        for (int i = 0; i < puts; i++) {
+            txn.addSuccessBuilder().getRequestPutBuilder().setKey(ByteString.copyFromUtf8(key.apply(i)));
+        }
+        return txn.build();
+    }
+
+    /** Once admitted, it counts as in flight for the rest of the test. */
+    private static PendingWrite unsubmittedWrite() {
+        return PendingWrite.of(CommandType.TXN, new byte[0], Runnable::run, _ -> {});
+    }
+
+    private CompletableFuture<Result> submit(
+            MemberId member, CommandType type, MessageLite request, StateGrowth growth) {
         CompletableFuture<Result> result = new CompletableFuture<>();
         EventLoop loop = cluster.loop(member);
         PendingWrite write = PendingWrite.of(type, request.toByteArray(), loop, result::complete);
-        StateGrowth growth = request instanceof TxnRequest txn ? StateGrowth.of(txn) : StateGrowth.NONE;
         NodeReplication replication = cluster.node(member).replication;
         loop.execute(() -> {
             StateLimit.Shortage shortage = replication.stateLimit.admit(write, growth);

@@ -37,11 +37,8 @@ public final class KeyIndex implements AutoCloseable {
     /** A longer key is kept on the heap. */
     public static final int MAX_INLINE_KEY_BYTES = LeafPages.MAX_INLINE_KEY_BYTES;
 
-    /** The off-heap bytes of a key without its own, in a full page. */
+    /** The off-heap bytes of a key in a full page, excluding the key itself. */
     public static final int MIN_KEY_BYTES = LeafPages.SLOT_BYTES;
-
-    /** The same in a page that is about half full. */
-    public static final int KEY_BYTES = 2 * MIN_KEY_BYTES;
 
     /** The off-heap bytes of an older revision of a key, if the key changes often. */
     public static final int MIN_REVISION_BYTES = 3;
@@ -92,6 +89,11 @@ public final class KeyIndex implements AutoCloseable {
     /** Returns the size of the keys that are too long for a page and are kept on the heap. Needs no lock. */
     public long heapBytes() {
         return pages.longKeys().bytes();
+    }
+
+    /** Returns the off-heap bytes of a key in a page that is two fifths full, as a split may leave it. */
+    public static int keyBytes(int keyLength) {
+        return (MIN_KEY_BYTES + (keyLength > MAX_INLINE_KEY_BYTES ? 0 : keyLength)) * 5 / 2;
     }
 
     /** Returns the off-heap memory that the index holds. Needs no lock. */

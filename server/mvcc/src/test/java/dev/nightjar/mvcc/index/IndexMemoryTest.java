@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.nightjar.mvcc.storage.RecordAddress;
 import dev.nightjar.mvcc.storage.engine.SegmentLog;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -16,7 +17,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What a revision costs, and that a compaction gives the memory back. */
+/** What a key and a revision cost, and that a compaction gives the memory back. */
 @Tag("memory")
 class IndexMemoryTest {
     private final Random random = new Random(1);
@@ -26,6 +27,21 @@ class IndexMemoryTest {
     @AfterEach
     void close() {
         index.close();
+    }
+
+    /** The step orders the keys: ascending, descending or scattered. None of them is the last in the index. */
+    @ParameterizedTest
+    @CsvSource({"4, 1", "4, -1", "4, 7919", "100, 1", "100, -1", "790, -1", "790, 7919", "1000, -1", "1001, 1"})
+    void new_keys_take_no_more_than_their_estimate(int keyBytes, int step) {
+        int keys = 30_011;
+        put(index, keys);
+        long before = index.offHeapBytes();
+        for (int i = 0; i < keys; i++) {
+            byte[] key = Arrays.copyOf(key(Math.floorMod(i * step, keys)), keyBytes);
+            index.put(key, ChangeWord.put(++revision, false), addressOf(revision));
+        }
+
+        assertThat(index.offHeapBytes() - before).isLessThanOrEqualTo((long) keys * KeyIndex.keyBytes(keyBytes));
     }
 
     @ParameterizedTest

@@ -38,6 +38,8 @@ import org.slf4j.LoggerFactory;
  * that does not vote, that member fails its health checks and is not promoted. The memory that clients use does not
  * lower a limit, because the memory pool evicts clients when the state needs their memory.
  *
+ * <p>The limits are approximate: a write in flight counts by an estimate, and only on the member that admitted it.
+ *
  * <p>Thread-safe, except for {@link #tick}.
  */
 public final class StateLimit {
@@ -54,7 +56,8 @@ public final class StateLimit {
     private final MemberLimits members;
     private final LogRateLimiter logLimiter = new LogRateLimiter(System::nanoTime);
     private final AtomicLong pendingHeapBytes = new AtomicLong();
-    private final AtomicLong pendingIndexBytes = new AtomicLong();
+    private final AtomicLong pendingKeyBytes = new AtomicLong();
+    private final AtomicLong pendingRevisionBytes = new AtomicLong();
     private volatile Limits limit;
     private volatile boolean outgrown;
 
@@ -64,6 +67,9 @@ public final class StateLimit {
      * @param reclaimable whether an unfinished compaction may free the memory
      */
     public record Shortage(StateUsage usage, boolean reclaimable) {}
+
+    /** The bytes that a write adds to the heap, and to {@link StoreReader#indexBytes} for new and for existing keys. */
+    private record Cost(long heap, long keys, long revisions) {}
 
     public StateLimit(StoreReader store, Registries registries, ResourcePool pool, MemberLimits members) {
         this.store = store;
@@ -85,39 +91,55 @@ public final class StateLimit {
         long maxHeap = max.heap().bytes();
         long maxIndex = max.index().bytes();
         long heapLeft = maxHeap - heapBytes() - pendingHeapBytes.get();
-        long indexLeft = maxIndex - store.indexBytes() - pendingIndexBytes.get();
+        long indexReserve = maxIndex / RESERVE_DIVISOR;
+        long indexFree = maxIndex - store.indexBytes();
+        long unclaimed = indexFree - pendingKeyBytes.get();
+        long leftForKeys = unclaimed - pendingRevisionBytes.get();
+        // New keys in flight were admitted below the reserve, and some are in the index already.
+        long leftForRevisions = Math.min(indexFree, Math.max(unclaimed, indexReserve)) - pendingRevisionBytes.get();
+        // Far from the limits, every put may count as a new key.
+        Cost rough = cost(growth, false);
+        boolean near = heapLeft - rough.heap < maxHeap / 2 || leftForKeys - rough.keys < maxIndex / 4;
+        Cost cost = near ? cost(growth, true) : rough;
+        if (cost.heap > 0
+                && cost.heap > heapLeft - maxHeap / RESERVE_DIVISOR
+                && (cost.heap > heapLeft || !isRoot(write))) {
+            boolean manyLongKeys = store.heapBytes() > maxHeap / RESERVE_DIVISOR; // a compaction frees no leases
+            return new Shortage(usage(Resource.HEAP, max), compacting && manyLongKeys);
+        }
+        long index = cost.keys + cost.revisions;
+        if (index > 0 && index > (cost.keys > 0 ? leftForKeys - indexReserve : leftForRevisions)) {
+            return new Shortage(usage(Resource.OFF_HEAP, max), compacting);
+        }
+        addPending(cost, 1);
+        write.onFinished(() -> addPending(cost, -1));
+        return null;
+    }
+
+    /** @param exact whether to look the keys up, instead of taking each for a new one */
+    private Cost cost(StateGrowth growth, boolean exact) {
         long heap = (long) growth.leases() * LeaseTable.LEASE_BYTES;
         long keys = 0;
-        // Far from the limits, every put may count as a new key.
-        boolean exact = heapLeft < maxHeap / 2 || indexLeft < maxIndex / 4;
+        long revisions = 0;
         for (StateGrowth.Put put : growth.puts()) {
             int length = put.key().size();
             if (put.lease() != 0 && !(exact && isAttached(put))) {
                 heap += LeaseTable.KEY_OVERHEAD_BYTES + length;
             }
-            if (!(exact && isIndexed(put))) {
-                boolean isLong = length > KeyIndex.MAX_INLINE_KEY_BYTES;
-                heap += isLong ? length : 0;
-                keys += KeyIndex.KEY_BYTES + (isLong ? 0 : length);
+            if (exact && isIndexed(put)) {
+                revisions += KeyIndex.REVISION_BYTES;
+            } else {
+                heap += length > KeyIndex.MAX_INLINE_KEY_BYTES ? length : 0;
+                keys += KeyIndex.keyBytes(length) + KeyIndex.DELETE_BYTES;
             }
         }
-        long index = Math.max(keys, (long) growth.puts().size() * KeyIndex.REVISION_BYTES);
-        if (heap > 0 && heap > heapLeft - maxHeap / RESERVE_DIVISOR && (heap > heapLeft || !isRoot(write))) {
-            boolean manyLongKeys = store.heapBytes() > maxHeap / RESERVE_DIVISOR; // a compaction frees no leases
-            return new Shortage(usage(Resource.HEAP, max), compacting && manyLongKeys);
-        }
-        if (index > 0 && index > indexLeft - (keys > 0 ? maxIndex / RESERVE_DIVISOR : 0)) {
-            return new Shortage(usage(Resource.OFF_HEAP, max), compacting);
-        }
-        addPending(heap, index);
-        long admittedHeap = heap;
-        write.onFinished(() -> addPending(-admittedHeap, -index));
-        return null;
+        return new Cost(heap, keys, revisions);
     }
 
-    private void addPending(long heap, long index) {
-        pendingHeapBytes.addAndGet(heap);
-        pendingIndexBytes.addAndGet(index);
+    private void addPending(Cost cost, int sign) {
+        pendingHeapBytes.addAndGet(sign * cost.heap);
+        pendingKeyBytes.addAndGet(sign * cost.keys);
+        pendingRevisionBytes.addAndGet(sign * cost.revisions);
     }
 
     private boolean isAttached(StateGrowth.Put put) {
